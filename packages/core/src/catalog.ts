@@ -529,6 +529,8 @@ const entries = [
   ["AcmeZoneRemoved", { noun: "acme-zone", times: [] }],
   ["AcmeRecordAnnounced", { noun: "acme-zone", times: [] }],
   ["AcmeRecordRemoved", { noun: "acme-zone", times: [] }],
+  ["HostGrantSet", { noun: "host-grant", times: [] }],
+  ["HostGrantRemoved", { noun: "host-grant", times: [] }],
   ["NetworkAddressGiven", { noun: "network-address", times: [] }],
   ["NetworkAddressGrouped", { noun: "network-address", times: [] }],
   ["NetworkAddressExpected", { noun: "network-address", times: [] }],

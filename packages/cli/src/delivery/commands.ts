@@ -10,6 +10,7 @@ export const delivery: Domain = {
   groups: [
     { path: ["app"], summary: "Applications: their services, deployments and size" },
     { path: ["app", "deployment"], summary: "The record of each deployment" },
+    { path: ["app", "access"], summary: "What of their nodes an application's containers may have" },
     { path: ["import"], summary: "Convert the files of other tools" },
     ...routeGroups,
     { path: ["service"], summary: "How workloads are found: DNS names and addresses" },

@@ -463,6 +463,11 @@ export const clientRoutes = {
     get: "GET /v1/volume-migrations/{id}",
     discardSource: "DELETE /v1/volume-migrations/{id}/source",
   },
+  hostGrants: {
+    list: "GET /v1/host-grants",
+    grant: "POST /v1/host-grants/{name}/grant",
+    revoke: "POST /v1/host-grants/{name}/revoke",
+  },
   privateNetwork: {
     status: "GET /v1/network",
     refusals: "GET /v1/network/refusals",
@@ -641,6 +646,7 @@ export interface DeclaredGroups {
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
   volumeMigrations: typeof import("../maintenance/volume-migration/routes.ts").volumeMigrationRoutes;
+  hostGrants: typeof import("../workloads/host-grant/routes.ts").hostGrantRoutes;
   privateNetwork: typeof import("../network/status/routes.ts").privateNetworkRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;

@@ -17,6 +17,7 @@ import { tenant } from "./tenant/tenant.ts";
 import { workload } from "./workload/workload.ts";
 import { nameRoutes } from "./names/routes.ts";
 import { addressHold, nic, vmNetwork } from "./network/nouns.ts";
+import { hostGrant } from "./host-grant/host-grant.ts";
 
 export const workloadsDomain: Domain = {
   nouns: [
@@ -35,6 +36,7 @@ export const workloadsDomain: Domain = {
     addressHold,
     successor,
     pinnedImage,
+    hostGrant,
   ],
   routes: [rebalanceRoutes, imageRoutes, nameRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],

@@ -107,7 +107,7 @@ function OneApplication({ id }: { readonly id: string }) {
 
 function Details({ application }: { readonly application: Application }) {
   const { name, services, versions, ready, total, tenant } = application;
-  const { copyOf, expiresAt } = services[0] ?? {};
+  const { copyOf, expiresAt, hostAccess } = services[0] ?? {};
   const jobs = services[0]?.jobs ?? [];
   const routed = services.filter(({ routes }) => routes.length > 0);
   const things = [
@@ -140,6 +140,7 @@ function Details({ application }: { readonly application: Application }) {
             Ready: `${ready} of ${total}`,
             Version: versions.join(", "),
             Stage: services[0]?.stage,
+            "Host access": hostAccess?.join(", "),
             "Copy of": copyOf !== undefined && <ApplicationLink name={copyOf} />,
             "Deleted with its volumes": expiresAt !== undefined && <Time at={expiresAt} />,
             Tenant: tenant,

@@ -6,7 +6,7 @@ import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
 
 async function deployAt(featureLevel: number) {
-  const folder = projectWith({ "compose.yaml": "services:\n  db: { image: postgres }\n" });
+  const folder = projectWith({ "compose.yaml": "services:\n  db: { image: postgres, mem_limit: 1g, cpus: 1 }\n" });
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;

@@ -13,12 +13,13 @@ import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { listStoredVolumes } from "./convert/stored-volumes.ts";
+import { fitLimits, targetAt } from "./fit-limits.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
   /** The blueprint as this cluster can take it. */
-  readonly forCluster: (api: Api) => Promise<Blueprint>;
+  readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
 
 export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
@@ -42,7 +43,10 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
   return {
     ...complete,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
-    forCluster: (api) => (fitted ??= withStoredVolumes(api).then((blueprint) => fitToCluster(blueprint, api, shell))),
+    forCluster: (api, ownTenant) =>
+      (fitted ??= withStoredVolumes(api)
+        .then((blueprint) => fitToCluster(blueprint, api, shell))
+        .then((blueprint) => fitLimits(blueprint, targetAt(api, ownTenant), shell))),
   };
 }
 

@@ -9,6 +9,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import type { Note, WantedSecret } from "./convert/conversion.ts";
 import { findingLines, importProject, shownPath } from "./load.ts";
+import { findGrantCommand } from "./convert/host-access.ts";
 
 interface Step {
   readonly command: string;
@@ -20,7 +21,7 @@ interface Step {
 export const run: Run = async (call, shell) => {
   const to = call.text("to");
   const isDry = call.switched("dry-run");
-  const { name, path, text, secrets, ...imported } = importProject(call, shell.env, {}, to && homePath(to));
+  const { name, path, text, secrets, blueprint, ...imported } = importProject(call, shell.env, {}, to && homePath(to));
   // Whoever keeps the blueprint has to set its secrets, which is not as in Compose.
   const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "changed" } : note));
   if (!isDry)
@@ -31,7 +32,9 @@ export const run: Run = async (call, shell) => {
       );
       throw new Failure(isThere ? exit.rejected : exit.failed, message, "name another file with --to; nothing was written");
     });
-  const steps = isDry ? [] : [...secrets.map(setStep), { command: `aether deploy ${shellWord(shownPath(path))}` }];
+  const grant = findGrantCommand(blueprint);
+  const granting: readonly Step[] = grant === undefined ? [] : [{ command: grant }];
+  const steps = isDry ? [] : [...granting, ...secrets.map(setStep), { command: `aether deploy ${shellWord(shownPath(path))}` }];
   const next = steps.map(({ command }) => command);
   const list = (heading: string, lines: readonly string[]) => (lines.length === 0 ? [] : [heading, ...lines]);
   const ofKind = (wanted: string) => findingLines(notes.filter(({ kind }) => kind === wanted));
@@ -40,6 +43,7 @@ export const run: Run = async (call, shell) => {
     ...list("not as in Compose:", ofKind("changed")),
     ...list("assumed:", ofKind("assumed")),
     ...list("before you commit the blueprint:", ofKind("local")),
+    ...(grant === undefined ? [] : [`it can take over its nodes, so it runs only after: ${grant}`]),
     ...list("next:", steps.flatMap(stepLines)),
   ];
   printResult(call, shell, { application: name, file: path, written: !isDry, text, notes, secrets, next }, lines.join("\n"));

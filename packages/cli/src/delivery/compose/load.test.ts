@@ -54,7 +54,7 @@ describe("a service", () => {
   });
 
   it("is told of each limit that its file does not have", () => {
-    expect(importing(web("")).told).toContain("1: web: 1GiB of memory is reserved, and more ends the container");
+    expect(importing(web("")).told).toContain("1: web: 64MiB of memory is reserved, and it may use what is free");
     const { templates, told } = importing(
       web("mem_limit: 512m\ndeploy: { resources: { limits: { cpus: '1.5' } } }\nrestart: on-failure:3"),
     );
@@ -293,7 +293,6 @@ describe("a bind", () => {
 describe("what cannot be carried over", () => {
   it.each([
     ["logging: { driver: syslog }", "services.web.logging is left out"],
-    ["deploy: { resources: { reservations: { memory: 1g } } }", "services.web.deploy.resources.reservations.memory is left out"],
     ["volumes: ['/srv:/srv:z']", "services.web.volumes.selinux is left out"],
     ["networks: { a: { ipv4_address: 10.0.0.2 } }", "services.web.networks.a.ipv4_address is left out"],
     ["command: migrate && serve", "services.web.command ends at its &, as in Compose, which runs no shell"],
@@ -303,9 +302,8 @@ describe("what cannot be carried over", () => {
   });
 
   it.each([
-    [web("privileged: true"), /:4: services.web.privileged cannot be carried over\n.*cap_add/],
+    [web("pid: host"), /:4: services.web.pid cannot be carried over\n.*process/],
     [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
-    [web("volumes: [/var/run/docker.sock:/s]"), /:4: nodes have no Docker socket/],
     [web("volumes: [./dist:/www]"), /:4: .\/dist has no files/],
     [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
     [web("network_mode: service:vpn"), /:4: services.web.network_mode cannot/],

@@ -73,6 +73,11 @@ const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<S
     cell: ({ addresses, routes }) => (addresses.length > 0 ? addresses : routes.map(routeText)).join("\n") || "-",
   },
   { title: "EXPIRES (UTC)", cell: expiryText, wide: list.every(({ expiresAt }) => expiresAt === undefined) },
+  {
+    title: "HOST ACCESS",
+    cell: ({ hostAccess }) => hostAccess?.join(", ") ?? "-",
+    wide: list.every(({ hostAccess }) => hostAccess === undefined),
+  },
   { title: "ID", cell: ({ name }) => name, wide: true },
   { title: "FLOOR", cell: ({ floor }) => String(floor), right: true, wide: true },
   { title: "STAGE", cell: ({ stage }) => stage ?? "-", wide: true },

@@ -7,6 +7,14 @@ export const blueprintDefault = "blueprint.toml";
 
 export const strategies = ["immediate", "rolling", "canary", "blue-green", "ab"] as const;
 
+const grantee = { name: "name", about: "the application" };
+
+const hostAccessFlags: readonly Flag[] = [
+  { name: "privileged", kind: "switch", about: "all capabilities and devices of the node" },
+  { name: "host-network", kind: "switch", about: "the node's network" },
+  { name: "engine-socket", kind: "switch", about: "the socket of the node's Docker or podman" },
+];
+
 const target = {
   name: "name",
   about: "an application, a service, or a deployment such as web.3",
@@ -232,6 +240,38 @@ export const deployCommands: readonly CommandSpec[] = [
     flags: [{ name: "service", kind: "text", placeholder: "NAME", about: "only this one of its services" }, yes, ...following],
     outputs: tableAndJson,
     load: () => import("./remove.ts"),
+  },
+  {
+    path: ["app", "access", "grant"],
+    summary: "Let an application's containers have parts of their nodes",
+    about:
+      "Whoever can deploy it can then take over those nodes. It need not exist yet.\nSee docs/guides/workloads/containers.md.",
+    examples: [{ line: "aether app access grant monitor --engine-socket", about: "" }],
+    args: [grantee],
+    flags: hostAccessFlags,
+    outputs: tableAndJson,
+    load: () => import("./access.ts"),
+  },
+  {
+    path: ["app", "access", "revoke"],
+    summary: "Take host access away, and stop the instances that have it",
+    examples: [
+      { line: "aether app access revoke monitor", about: "all of it; asks first" },
+      { line: "aether app access revoke monitor --privileged", about: "only that" },
+    ],
+    args: [grantee],
+    flags: [...hostAccessFlags, yes],
+    outputs: tableAndJson,
+    load: () => import("./access.ts"),
+  },
+  {
+    path: ["app", "access", "list"],
+    summary: "Show the applications that have host access",
+    examples: [{ line: "aether app access list", about: "" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./access.ts"),
   },
   {
     path: ["app", "expire"],

@@ -38,6 +38,7 @@ import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
+import { ownTenant } from "../../base/pki/person.ts";
 
 /** `aether deploy FILE`. */
 export const run: Run = async (call, shell) => {
@@ -140,7 +141,7 @@ async function buildRequest(
   shell: Shell,
   dryRun: boolean,
 ) {
-  const blueprint = "forCluster" in read ? await read.forCluster(connection.api) : read;
+  const blueprint = "forCluster" in read ? await read.forCluster(connection.api, await ownTenant(connection.context)) : read;
   const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const services = [];
   for (const { scaling, ...service } of parsed) {

@@ -6,6 +6,9 @@ import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { limitsText } from "../../base/nodes/profile.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { describeLimits } from "@aether/core/internal/workloads/spec/limits";
+import { listHostAccess } from "@aether/core/internal/workloads/spec/privileges";
 
 type Facts = Readonly<Record<string, string | undefined>>;
 
@@ -41,6 +44,7 @@ function containerText(container: NonNullable<Template["container"]>): string {
   return [
     workingDir === undefined ? [] : `in ${workingDir}`,
     readOnlyRoot ? "read-only" : [],
+    listHostAccess({ container }),
     dropCapabilities.map((name) => `without ${name}`),
     capabilities.map((name) => `with ${name}`),
     pairs(sysctls),
@@ -82,7 +86,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
     args: commandText(template.container?.args ?? []),
     user: template.user,
     container: template.container && containerText(template.container),
-    resources: resourcesText(template.resources),
+    resources: [resourcesText(template.resources), ...describeLimits(template, bytesText)].join(", "),
     placing: placing.flat().join(", "),
     tenant,
     labels: pairs(labels).join(", "),

@@ -49,6 +49,7 @@ import type { DeployPlan } from "./shapes.ts";
 import { services, type Service, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
 import { takeOverEvents } from "./volume-binding.ts";
+import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -85,6 +86,11 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   if ("rejected" in command) return command;
   const jobs = admitJobs(world, context.actor, command);
   if ("rejected" in jobs) return jobs;
+
+  // One refusal names all that the blueprint lacks, so that one command grants it.
+  const templates = [...command.services.map(({ content }) => content), ...jobs].map(({ spec }) => spec.template);
+  const ungranted = hostAccessRefusal(world, command.id, command.tenant ?? null, templates);
+  if (ungranted !== null) return ungranted;
 
   const copy = planCopy(world, context, command, jobs);
   if ("rejected" in copy) return copy;
@@ -262,8 +268,10 @@ export function validateRelease(
   release: ServiceRelease,
   isDry = false,
 ): Rejection | null {
-  const stableRoutes = world.get(services, service)?.row.stable?.routes ?? [];
+  const row = world.get(services, service)?.row;
+  const stableRoutes = row?.stable?.routes ?? [];
   return (
+    (row && hostAccessRefusal(world, row.application, row.tenant, [release.spec.template])) ??
     declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??

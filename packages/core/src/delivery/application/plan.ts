@@ -30,6 +30,7 @@ import { services, type Service } from "./state.ts";
 import { planRouting } from "./traffic-plan.ts";
 import { hasOnly, planWorkloadEvents } from "./workload-plan.ts";
 import { findStopInTheWay, planStops } from "./stops.ts";
+import { endGrant } from "../../workloads/host-grant/state.ts";
 
 export interface ServicePlan {
   readonly events: readonly DomainEvent[];
@@ -122,6 +123,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
           ...forgottenAtRemoval(world, id),
           ...recordOwner(world, id, row.application),
           ...deleteExpiredVolumes(world, row),
+          ...(world.countBy(services, "application", row.application) === 1 ? endGrant(world, row.application, row.tenant) : []),
           ServiceRemoved.of(id, {}),
         ]
       : [];

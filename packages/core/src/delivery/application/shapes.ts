@@ -149,6 +149,8 @@ export const ServiceShown = named(
     /** The `[stages.NAME]` of the blueprint that it was deployed with. */
     stage: maybe(Text),
     ...copyShownFields,
+    /** What an operator has granted to its application, such as "privileged". Absent if nothing. */
+    hostAccess: Schema.optionalKey(Texts),
     /** `empty`: no release has completed. */
     state: Schema.Literals(["running", "degraded", "deploying", "empty", "removing", "stopping", "stopped", "starting"]),
     release: maybe(Count),

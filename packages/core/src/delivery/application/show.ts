@@ -19,6 +19,7 @@ import type { Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
 import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts";
+import { grantedAccess } from "../../workloads/host-grant/state.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -30,6 +31,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const uses = [...new Set(sides.running.flatMap(({ release }) => release.spec.template.uses ?? []))];
   const failing = shortSide && findServiceFailure(world, sides.running);
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
+  const hostAccess = grantedAccess(world, application, tenant);
   const { copyOf } = service.row;
   const lifetime = lifetimeOf(service.row);
   return {
@@ -39,6 +41,7 @@ export function showService(world: World, service: Service, now: number): Servic
     tenant,
     stage,
     ...(copyOf !== undefined && { copyOf }),
+    ...(hostAccess.length > 0 && { hostAccess }),
     ...(lifetime && { expiresAt: lifetime.until }),
     state: findStopState(world, service, sides) ?? serviceState(service, isDeploying, shortSide !== undefined),
     release: stable?.number ?? null,

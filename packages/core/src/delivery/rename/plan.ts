@@ -16,6 +16,7 @@ import { services } from "../application/state.ts";
 import { ServiceName } from "../release/release.ts";
 import type { Renamed } from "./commands.ts";
 import { ServiceLifetimeSet } from "../copies/events.ts";
+import { moveGrant } from "../../workloads/host-grant/state.ts";
 
 /** Another tenant may have had the application's name before, and left jobs and volumes under it. */
 export interface Application {
@@ -51,7 +52,8 @@ export function renameApplication(world: World, application: Application, to: st
   const ended = mortal.flatMap(({ id, row }) =>
     row.tenant === application.tenant ? ServiceLifetimeSet.of(id, { lifetime: null }) : [],
   );
-  return { events: [...events, ...ended], renamed: [{ from: application.name, to }] };
+  const grant = moveGrant(world, application.name, application.tenant, to);
+  return { events: [...events, ...ended, ...grant], renamed: [{ from: application.name, to }] };
 }
 
 /** Of a service or a job, also one that has been removed and whose volumes are kept. */

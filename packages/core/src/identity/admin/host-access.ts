@@ -15,7 +15,13 @@ interface Reach {
   readonly user?: string;
   readonly mounts: readonly unknown[];
   readonly volumes: readonly { readonly location?: string }[];
-  readonly container?: { readonly capabilities?: readonly string[]; readonly devices?: readonly unknown[] };
+  readonly container?: {
+    readonly capabilities?: readonly string[];
+    readonly devices?: readonly unknown[];
+    readonly privileged?: true;
+    readonly hostNetwork?: true;
+    readonly engineSocket?: string;
+  };
 }
 
 /**
@@ -24,6 +30,9 @@ interface Reach {
  */
 export function hostAccessOf({ kind, user, mounts, volumes, container }: Reach): string | null {
   if (kind === "process" && user !== undefined) return "a process that names its user";
+  if (container?.privileged === true) return "a privileged container";
+  if (container?.hostNetwork === true) return "the node's network";
+  if (container?.engineSocket !== undefined) return "the socket of the node's container engine";
   if (mounts.length > 0) return "a mount of a node's folder";
   if ((container?.devices ?? []).length > 0) return "a device of the node";
   if (container?.capabilities?.some(isExtraCapability) === true) return "a further capability";

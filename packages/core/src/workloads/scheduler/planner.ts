@@ -48,7 +48,7 @@ import {
 } from "./leaving-node.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
-import { findOwningService } from "./owned.ts";
+import { findApplication, findOwningService } from "./owned.ts";
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
 import { awaitPreload } from "./preload.ts";
 import {
@@ -64,6 +64,8 @@ import { findRival } from "./volume-rival.ts";
 import { hasStagedRestore } from "./application-volumes.ts";
 import { templateOf } from "../placement/decide.ts";
 import { findBlockingStop } from "./stopped-instances.ts";
+import { hostAccessRefusal } from "../host-grant/refusal.ts";
+import type { Template } from "../spec/spec.ts";
 
 /** Why a placement that is to be replaced still runs on. */
 type Wait =
@@ -123,6 +125,17 @@ export class Planner {
       for (const placement of instance.active) this.events.push(stopOrder(placement, "unwanted"));
       return;
     }
+    // An instance must not outlast its grant, whatever the budget says. Its placement may have an older template than the workload.
+    const ungranted = instance.active.filter(({ row }) => this.#accessRefusal(templateOf(this.#world, row)) !== null);
+    if (ungranted.length > 0) {
+      for (const placement of ungranted) this.events.push(stopOrder(placement, "unwanted"));
+      return;
+    }
+    const refusal = instance.finished === undefined ? this.#accessRefusal(this.#workload.row.spec.template) : null;
+    if (refusal !== null) {
+      this.obstacles.push({ reason: "host-access", detail: `${refusal.message}; ${refusal.hint}` });
+      return;
+    }
     const [current, ...older] = instance.active;
     if (current === undefined) return this.#seekNode(instance);
     if (this.#mustStopForRestore(current, instance.slot)) {
@@ -161,6 +174,12 @@ export class Planner {
     if (isStillStopping) return;
     if ("slot" in found) this.vacancies.push({ ...found, ...(held && { held }) });
     else this.obstacles.push(found);
+  }
+
+  #accessRefusal(template: Template | undefined) {
+    if (template?.container === undefined) return null;
+    const tenant = this.#workload.row.spec.tenant ?? null;
+    return hostAccessRefusal(this.#world, findApplication(this.#world, this.#workload), tenant, [template]);
   }
 
   /** Stops the older placements of an instance that moves, once they are of no more use. */

@@ -3,6 +3,7 @@ import type { Fault } from "../../config/toml/file.ts";
 import { placedKeys } from "./keys/places.ts";
 import { containerRefusalOrder, inOrder } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
+import { limitsOf } from "./limits.ts";
 
 /** By a key of the file: its field in `container`. */
 const containerFields: Readonly<Record<string, string>> = inOrder(
@@ -18,7 +19,8 @@ const containerFields: Readonly<Record<string, string>> = inOrder(
 const namespaced =
   /^(?=.{1,128}$)(?:(?:net|fs\.mqueue)(?:\.[\w-]+)+|kernel\.(?:sem|msg(?:max|mnb|mni)|shm(?:all|max|mni|_rmid_forced)))$/;
 
-export function* containerFaults({ kind, command, resources, container }: Template): Iterable<Fault> {
+export function* containerFaults(template: Template): Iterable<Fault> {
+  const { kind, command, container } = template;
   if (container === undefined) return;
   const fault = (path: Fault["path"], message: string, hint: string): Fault => ({ path: ["container", ...path], message, hint });
   if (kind !== "container") {
@@ -46,8 +48,33 @@ export function* containerFaults({ kind, command, resources, container }: Templa
       `a container cannot have its own ${name}`,
       "set it on the node; a container has net.*, fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
     );
+  yield* hostAccessFaults(template);
+  const { memoryBytes } = limitsOf(template);
   // Its pages count as the instance's memory, which quotas and auctions know.
   for (const [at, { sizeBytes = 0 }] of tmpfs.entries())
-    if (sizeBytes > resources.memoryBytes && resources.memoryBytes > 0)
+    if (sizeBytes > memoryBytes && memoryBytes > 0)
       yield fault(["tmpfs", at, "size"], "a tmpfs is part of the instance's memory, and this one is larger", "raise memory");
+}
+
+function* hostAccessFaults({ container = {}, ports, ownNetwork, internet }: Template): Iterable<Fault> {
+  const { engineSocket = "/", hostNetwork, sysctls = {} } = container;
+  if (!/^\/\P{Cc}*$/u.test(engineSocket))
+    yield {
+      path: ["container", "engineSocket"],
+      message: "engine_socket is no absolute path",
+      hint: 'write "/var/run/docker.sock"',
+    };
+  if (hostNetwork === undefined) return;
+  const fault = (path: Fault["path"], what: string, hint: string): Fault => ({
+    path,
+    message: `with host_network ${what}`,
+    hint,
+  });
+  if (ownNetwork === true) yield fault(["ownNetwork"], "it has no network of its own", "leave own_network out");
+  if (internet === false) yield fault(["internet"], "it reaches all that its node reaches", "leave internet out");
+  for (const name of Object.keys(sysctls).filter((each) => each.startsWith("net.")))
+    yield fault(["container", "sysctls", name], `${name} would change the whole node`, "set it on the node");
+  for (const [at, { to, host }] of ports.entries())
+    if (to !== undefined && to !== host)
+      yield fault(["ports", at, "to"], "it listens on the node's port itself", `write host = ${to}, or listen on $PORT`);
 }

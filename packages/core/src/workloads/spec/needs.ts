@@ -2,7 +2,7 @@
  * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md).
  * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
  */
-import { devicePaths, extraCapabilities } from "./privileges.ts";
+import { devicePaths, extraCapabilities, listHostAccess } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
@@ -24,6 +24,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...mounts.map(({ source }) => `folder:${source}`),
       ...devicePaths(template).map((path) => `device:${path}`),
       ...extraCapabilities(template).map((name) => `capability:${name}`),
+      ...listHostAccess(template).map((access) => `host-access:${access}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...(vm?.firmware === undefined ? [] : [vm.secureBoot === true ? "secure-boot" : "uefi"]),
       ...(vm?.tpm === undefined ? [] : ["tpm"]),

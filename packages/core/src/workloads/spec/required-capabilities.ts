@@ -4,11 +4,13 @@ import { level7Names, level7Signal } from "./level7.ts";
 import { listNeeds, scopedNamesNeed } from "./needs.ts";
 import type { Template } from "./spec.ts";
 import { mountsApplicationVolume } from "./storage.ts";
+import { listLimitKeys } from "./limits.ts";
 
 export function requiredCapabilities(template: Template, tenant: string | undefined): readonly string[] {
   // An older agent answers that it does not know such a need, and so names the key.
   const levelNeeds = level6AgentKeys(template).map((key) => `level-6:${key}`);
   if (mountsApplicationVolume(template)) levelNeeds.push("level-7:a volume of the application");
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
+  levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }

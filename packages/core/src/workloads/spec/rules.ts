@@ -22,6 +22,7 @@ import { requiredCapabilities } from "./required-capabilities.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
+import { limitFaults } from "./limits.ts";
 
 /** Its `path` is of a field of the stored spec. */
 export type SpecFault = Fault;
@@ -41,6 +42,7 @@ const templateRules: readonly ((template: Template) => Faults)[] = [
   machineFaults,
   deviceFaults,
   containerFaults,
+  limitFaults,
   usesFaults,
   portFaults,
   pathFaults,

@@ -62,6 +62,8 @@ import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 import { bindSpec, scopesFeatureLevel } from "../names/bind.ts";
 import { nicRefusal } from "../network/decide.ts";
 import { blockedRestartRefusal } from "../scheduler/stopped-instances.ts";
+import { hostAccessRefusal } from "../host-grant/refusal.ts";
+import { listLimitKeys } from "../spec/limits.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
@@ -104,7 +106,10 @@ export function declareWorkload(world: World, id: string, given: WorkloadSpec, c
   if ("rejected" in spec) return tenantRefusal(world, actor, id, constrained) ?? spec;
 
   // Only a deployment may declare a part of an application, or take the name of one.
-  const refusal = claimRefusal(world, actor, id, spec) ?? declareRefusal(world, actor, id, spec);
+  const refusal =
+    claimRefusal(world, actor, id, spec) ??
+    declareRefusal(world, actor, id, spec) ??
+    hostAccessRefusal(world, undefined, spec.tenant ?? null, [spec.template]);
   if (refusal !== null) return refusal;
 
   const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
@@ -263,6 +268,14 @@ function validateWorkload(
   const levelRefusal = featureLevelRefusal(world, spec) ?? networkKeyRefusal(world, spec);
   if (levelRefusal !== null) return levelRefusal;
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
+  // A quota counts reservations, so not even an operator lets a tenant's instance use more than its own.
+  const [limitKey] = spec.tenant === undefined ? [] : listLimitKeys(spec.template);
+  if (limitKey !== undefined)
+    return reject(
+      "invalid",
+      `workload ${id}: a tenant's workload cannot have ${limitKey}`,
+      "leave it out, and reserve all that it needs",
+    );
   const missingArtifact = beforeUpload ? null : artifactRefusal(world, actor, spec);
   return missingArtifact ?? nicRefusal(world, actor, id, spec) ?? volumesRefusal(world, id, spec);
 }

@@ -16,6 +16,10 @@ interface UsageProps {
   readonly instances: readonly InstanceShown[];
 }
 
+/** An instance with a limit of its own may use more than it reserves. */
+const highest = (reserved: number, lines: readonly { readonly values: readonly (number | null)[] }[]): number =>
+  lines.flatMap(({ values }) => values).reduce<number>((top, value) => Math.max(top, Math.ceil(value ?? 0)), reserved || 1);
+
 export function Usage({ workload: { name, spec }, instances }: UsageProps) {
   const { lastMs, maxAgeMs, choice } = chosenRange();
   const placements = instances.slice(0, linesMax).map(({ placement }) => placement);
@@ -43,14 +47,14 @@ export function Usage({ workload: { name, spec }, instances }: UsageProps) {
               <Chart
                 title={`CPU, ${numberText(cpuTop)}% of a core reserved`}
                 unit="%"
-                top={cpuTop || 1}
+                top={spec.template.cpuLimitMillis === undefined ? cpuTop || 1 : highest(cpuTop, cpu)}
                 series={series}
                 lines={cpu}
               />
               <Chart
                 title={`Memory, ${numberText(memoryTop)} ${unit} reserved`}
                 unit={` ${unit}`}
-                top={memoryTop || 1}
+                top={spec.template.memoryLimitBytes === undefined ? memoryTop || 1 : highest(memoryTop, memory)}
                 series={series}
                 lines={memory}
               />

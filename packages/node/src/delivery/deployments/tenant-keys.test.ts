@@ -48,6 +48,11 @@ describe("the keys of files", () => {
   const restricted: Readonly<Record<string, string>> = {
     "workload.capabilities": container('capabilities = ["NET_ADMIN"]'),
     "workload.sysctls": container('sysctls = { "net.core.somaxconn" = 9 }'),
+    "workload.privileged": container("privileged = true"),
+    "workload.host_network": container("host_network = true"),
+    "workload.engine_socket": container('engine_socket = "/var/run/docker.sock"'),
+    "workload.cpu_limit": service('cpu_limit = "none"'),
+    "workload.memory_limit": service('memory_limit = "8GiB"'),
     "devices.source": container('devices = [{ source = "/dev/net/tun" }]'),
     "workload.kind": service('kind = "vm"\nimage = "debian"').replace('command = ["shop"]', ""),
     "workload.pool": service('pool = "gpu"'),

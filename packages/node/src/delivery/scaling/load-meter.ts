@@ -11,6 +11,7 @@ import { cpuTopic, type CpuAnswer } from "@aether/core/internal/delivery/scaling
 import type { Sample } from "@aether/core/internal/delivery/scaling/window";
 import { trafficReader } from "../routing/read-traffic.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import { fullLoadMillis } from "@aether/core/internal/workloads/spec/limits";
 
 export type Ask = (question: Question) => Promise<readonly Reply[]>;
 
@@ -102,10 +103,7 @@ export class LoadMeter {
     return { at: now, spanMs, ready, cpu: cpu.sum, open: inFlight + queued, requests, errors, slow, missing };
   }
 
-  /**
-   * The CPU use of the ready instances since the last reading, in units of what one instance reserves (or of one core, if it reserves
-   * none).
-   */
+  /** The CPU use of the ready instances since the last reading, in units of the full load of one instance. */
   #cpuOf({ sides }: Subject, readings: Readings) {
     const before = this.#cpu;
     let sum: number = 0;
@@ -120,7 +118,7 @@ export class LoadMeter {
         if (cpuMs !== undefined) this.#cpu.set(id, { atMs, cpuMs });
         if (cpuMs === undefined || last === undefined || cpuMs < last.cpuMs || atMs <= last.atMs)
           missing = `${row.node} has not told the CPU use of ${row.workload}.${row.slot}`;
-        else sum += (1_000 * (cpuMs - last.cpuMs)) / (atMs - last.atMs) / (release.spec.template.resources.cpuMillis || 1_000);
+        else sum += (1_000 * (cpuMs - last.cpuMs)) / (atMs - last.atMs) / fullLoadMillis(release.spec.template);
       }
     return { sum, missing };
   }

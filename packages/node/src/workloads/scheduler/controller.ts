@@ -42,6 +42,7 @@ import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
 import { volumeMigrations } from "@aether/core/internal/storage/migration/state";
+import { hostGrants } from "@aether/core/internal/workloads/host-grant/state";
 
 export interface AuctionPorts {
   readonly timers: Pick<Clock, "now">;
@@ -90,6 +91,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
     generations,
     secrets,
     secretStores,
+    hostGrants,
   ].map(({ name }) => name),
   start: (context) => new Scheduler(context, ports),
 });
@@ -139,7 +141,7 @@ class Scheduler implements Reconciler {
   /** Marks the workloads that the changed rows concern, and makes the queued auctions due if room may have become free. */
   #notice(wakeup: Wakeup): void {
     const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
-    if (wakeup.sweep || [pools, nodeClasses, generations].some((table) => changed(table).length > 0)) {
+    if (wakeup.sweep || [pools, nodeClasses, generations, hostGrants].some((table) => changed(table).length > 0)) {
       this.#candidates.refreshAll();
       this.#mark(Array.from(this.#world.all(workloads), ({ id }) => id).toSorted());
       return this.#nodesChanged();

@@ -5,7 +5,7 @@ import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
-import { convertCheck, convertCommand, convertImage, convertLimits, convertPrivileges, convertRestart } from "./container.ts";
+import { convertCheck, convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
 import { convertEnvironment } from "./environment.ts";
@@ -16,6 +16,8 @@ import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
 import { convertStop } from "./stop.ts";
 import type { StoredVolume } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
+import { convertHostAccess, hasHostNetwork, onHostPorts } from "./host-access.ts";
+import { convertResources, fillResources } from "./resources.ts";
 
 export interface Converted {
   readonly name: string;
@@ -27,9 +29,6 @@ export interface Converted {
   /** What in the Compose file a line of the text comes from. */
   readonly originOf: (line: number) => Place;
 }
-
-/** Compose has no limits by default, and Aether always has. Its own 256 MiB would kill most databases. */
-const assumedLimits = { cpu: 0.5, memory: "1GiB" };
 
 /** The name of the application, unless `--name` gives another. */
 export const applicationName = (project: Project): string => toName(project.name, "app");
@@ -68,7 +67,8 @@ export function convertProject(
       name: nameOf(key),
       ...convertImage(c, take, service),
       ...convertCommand(c, take),
-      ...convertLimits(c, take),
+      ...convertResources(c, take, service),
+      ...convertHostAccess(c, take, service),
       ...convertEnvironment(c, take, name, nameOf(key)),
       ...convertPrivileges(c, take),
       ...own,
@@ -169,7 +169,7 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
   const { ports, routes } = convertPorts(c, take, service, mentioned);
   return {
     instances: instances && Number(instances),
-    ports: unlessEmpty(ports),
+    ports: unlessEmpty(hasHostNetwork(service) ? onHostPorts(ports) : ports),
     routes,
     readiness: convertCheck(
       c,
@@ -188,13 +188,7 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
     for (const [, table] of lacking) table[key] = value;
     if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);
   };
-  fill(
-    "memory",
-    assumedLimits.memory,
-    `${assumedLimits.memory} of memory is reserved, and more ends the container`,
-    "set mem_limit",
-  );
-  fill("cpu", assumedLimits.cpu, `${assumedLimits.cpu} cores are reserved, and are the limit`, "set cpus");
+  fillResources(c, tables);
   fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
   c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
   const withPrivatePorts = [...tables]

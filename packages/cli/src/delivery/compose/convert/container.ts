@@ -1,7 +1,7 @@
-/** What a service runs, and how: image, command, variables, limits, privileges and checks. */
+/** What a service runs, and how: image, command, privileges and checks. */
 import { isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, sizeOf, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
+import { literal, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
 
@@ -59,17 +59,6 @@ export function convertCommand(c: Conversion, take: Take): Table {
     user: literalOf(take("user")),
     working_dir: literalOf(take("working_dir")),
   };
-}
-
-/** `cpu` and `memory` are undefined where the file has no limit. */
-export function convertLimits(c: Conversion, take: Take): Table {
-  const resources = c.open(c.open(take("deploy"), "deploy")("resources"), "resources");
-  const limits = c.open(resources("limits"), "limits");
-  c.open(resources("reservations"), "reservations");
-  const cpus = take("cpus");
-  const memory = take("mem_limit");
-  const cores = scalarText(limits("cpus") ?? cpus);
-  return { cpu: Number(cores ?? 0) === 0 ? undefined : Number(cores), memory: sizeOf(limits("memory") ?? memory) };
 }
 
 export function convertPrivileges(c: Conversion, take: Take): Table {

@@ -3,13 +3,12 @@
  * Each entry is PREFIX.KEY, several with spaces between them; PREFIX.* stands for all other keys of that mapping.
  */
 const refused: Readonly<Record<string, string>> = {
-  "service.privileged": "no container is privileged: name what it needs in cap_add and devices",
   "service.pid service.ipc service.uts service.cgroup service.userns_mode":
-    "a container shares no namespace; run it as a process",
+    "a container shares no namespace but its node's network; run it as a process",
   "service.volumes_from": "name the volumes in each service",
   "service.runtime service.isolation service.credential_spec": "nodes run Linux containers with their engine's own runtime",
   "service.gpus reservations.devices": "name the device's files in devices, such as /dev/dri",
-  "service.use_api_socket": "nodes have no Docker socket; remove the service",
+  "service.use_api_socket": "add /var/run/docker.sock:/var/run/docker.sock to its volumes",
   "service.provider service.models top.models": "run it as a service with an image",
   "service.post_start service.pre_stop": "do that in the image's entrypoint",
   "build.dockerfile_inline": "put it into a file",
@@ -35,8 +34,8 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.security_opt": "the engine's usual profiles hold; cap_drop and read_only are carried over",
   "service.group_add": "write user: USER:GROUP",
   "service.ulimits service.pids_limit limits.pids": "it has the engine's limits, and at most 8192 processes",
-  "service.mem_reservation service.memswap_limit service.mem_swappiness service.oom_kill_disable service.oom_score_adj reservations.*":
-    "its limits are reserved for it, and it has no swap",
+  "service.memswap_limit service.mem_swappiness service.oom_kill_disable service.oom_score_adj reservations.*":
+    "it has no swap, and goes last while it keeps to its mem_reservation",
   "service.cpu_count service.cpu_percent service.cpu_shares service.cpu_period service.cpu_quota": "write cpus",
   "service.cpuset service.cpu_rt_runtime service.cpu_rt_period service.blkio_config service.cgroup_parent service.storage_opt":
     "the node's agent owns its cgroup and storage",
@@ -70,7 +69,7 @@ export const explainLeftover = (prefix: string, key: string) => byKey.get(`${pre
 
 /** For suggestions. */
 export const serviceKeys = [
-  ..."image build command entrypoint environment env_file volumes depends_on networks secrets configs deploy working_dir container_name".split(
+  ..."image build command entrypoint environment env_file volumes depends_on networks secrets configs deploy working_dir container_name privileged mem_reservation".split(
     " ",
   ),
   ...[...byKey.keys()].flatMap((key) => /^service\.(.*)/.exec(key)?.[1] ?? []),

@@ -46,9 +46,7 @@ export const mentionsHost = (name: string, text: string): boolean =>
 export function convertPorts(c: Conversion, take: Take, service: Node, mentioned: readonly number[]) {
   const mode = take("network_mode");
   const isOnHost = scalarText(mode) === "host";
-  if (mode !== undefined && isOnHost)
-    c.note("changed", mode.place, "it has a network of its own, and gets no broadcasts", "name each port that it needs in ports");
-  else if (mode !== undefined && !/^(?:bridge|default)$/.test(scalarText(mode) ?? ""))
+  if (mode !== undefined && !/^(?:bridge|default|host)$/.test(scalarText(mode) ?? ""))
     c.note(
       "refused",
       mode.place,

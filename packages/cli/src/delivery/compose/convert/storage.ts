@@ -21,6 +21,7 @@ import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./c
 import { convertGrants, showFile, showFolder, type Shown } from "./files.ts";
 import { recogniseImage } from "./known-images.ts";
 import { findOrigin, type Origin, type StoredVolume } from "./stored-volumes.ts";
+import { isEngineSocket } from "./host-access.ts";
 
 /** One entry of a service's `volumes`. */
 interface Mount {
@@ -250,10 +251,8 @@ export class Storage {
 
   /** An absolute path outside the project means a folder of the node. Nothing is uploaded, and the path need not exist on this computer. */
   #bindNodePath(mount: Mount, source: string): void {
-    if (/\/(?:docker|podman)\.sock$/.test(source)) {
-      const remedy = "for a proxy, write x-aether: {routes: [{host: NAME}]} at each service";
-      return this.#refuse(mount, "nodes have no Docker socket", remedy);
-    }
+    // It becomes `engine_socket`.
+    if (isEngineSocket(source)) return;
     if (/^\/etc\/(?:localtime|timezone)$/.test(source))
       return this.#noteChange(mount, `${source} is left out`, "set TZ in environment");
     const isFileOnThisComputer = this.#conversion.computer.inspect(source)?.isFolder === false;

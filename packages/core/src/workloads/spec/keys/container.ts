@@ -7,6 +7,7 @@ import {
   field,
   free,
   notStored,
+  operatorsOnly,
   optional,
   pinnedField,
   storedFields,
@@ -22,6 +23,7 @@ export const PeerGroup = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "up to 63 small l
 const capabilities = (item: Schema.Codec<string>) =>
   is.value(listOf(item, 48), "a list of capabilities, in capitals and without CAP_");
 const device = is.value(DevicePath, "a path below /dev, without colons");
+const needsGrant = "Only in an application with [that grant](../guides/workloads/containers.md#host-access).";
 const inContainer = "An absolute path in the container.";
 
 export const containerKeys = {
@@ -81,6 +83,29 @@ export const containerKeys = {
     stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
     level: 6,
+  },
+  privileged: {
+    ...key(is.truth, "true", "`false`", `It has all capabilities and all devices of its node. ${needsGrant}`),
+    stored: field("template.container.privileged", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: operatorsOnly("a privileged container"),
+    level: 7,
+  },
+  host_network: {
+    ...key(is.truth, "true", "`false`", `It has its node's network, as a process has. ${needsGrant}`),
+    stored: field("template.container.hostNetwork", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: operatorsOnly("a node's network"),
+    level: 7,
+  },
+  engine_socket: {
+    ...key(
+      is.path,
+      '"/var/run/docker.sock"',
+      "none",
+      `Where it finds the API socket of its node's Docker or podman. ${needsGrant}`,
+    ),
+    stored: field("template.container.engineSocket", optional(Path)),
+    tenants: operatorsOnly("the socket of a node's container engine"),
+    level: 7,
   },
   /** A group belongs to one tenant. Containers join and leave it without a restart of the others. */
   peer_group: {

@@ -10,6 +10,7 @@ import {
   holdsSecrets,
   notStored,
   operatorsByRule,
+  operatorsOnly,
   optional,
   partOf,
   pinnedField,
@@ -102,14 +103,36 @@ export const runKeys = {
     tenants: free,
   },
   cpu: {
-    ...key(is.cores, "2", "`0.5`; 1 for a vm", "Cores for each instance: reserved, and its limit."),
+    ...key(is.cores, "2", "`0.5`; 1 for a vm", "Cores reserved for each instance. Without `cpu_limit` also its limit."),
     stored: field("template.resources.cpuMillis", between(0, 10_000_000)),
     tenants: withinPolicy("above 0"),
   },
   memory: {
-    ...key(is.size(4), '"1GiB"', '`"256MiB"`; 512MiB for a vm', "Memory for each instance: reserved, and its limit."),
+    ...key(
+      is.size(4),
+      '"1GiB"',
+      '`"256MiB"`; 512MiB for a vm',
+      "Memory reserved for each instance. Without `memory_limit` also its limit.",
+    ),
     stored: field("template.resources.memoryBytes", Bytes),
     tenants: withinPolicy("above 0"),
+  },
+  cpu_limit: {
+    ...key(is.orNone(is.cores), "4", "as `cpu`", "The most cores that it may use while they are idle. Not for a vm or a tenant."),
+    stored: field("template.cpuLimitMillis", optional(between(0, 10_000_000))),
+    tenants: operatorsOnly("cpu_limit, which no quota counts"),
+    level: 7,
+  },
+  memory_limit: {
+    ...key(
+      is.orNone(is.size(4)),
+      '"4GiB"',
+      "as `memory`",
+      "The most memory that it may use while that is free. Not for a vm or a tenant.",
+    ),
+    stored: field("template.memoryLimitBytes", optional(Bytes)),
+    tenants: operatorsOnly("memory_limit, which no quota counts"),
+    level: 7,
   },
   disk: {
     ...key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),

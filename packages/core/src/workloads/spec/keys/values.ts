@@ -58,6 +58,18 @@ const decodedFromText = ({ schema, read, rule, remedy, write }: amounts.Amount):
 });
 
 export const size = (leastMiB: number): Value<number> => ({ ...decodedFromText(amounts.size(leastMiB)), note: sizeNote });
+
+/** The amount, or "none", which is stored as 0. */
+export function orNone(amount: Value<number>): Value<number> {
+  const none = converted(Schema.Literal("none"), Schema.Number, () => 0);
+  return {
+    ...amount,
+    schema: Schema.Union([none, amount.schema]),
+    rule: `${amount.rule}, or "none"`,
+    write: (stored: number) => (stored === 0 ? "none" : amount.write?.(stored as never)),
+  };
+}
+
 export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => decodedFromText(amounts.duration(minMs, maxMs));
 
 /** Any short text is accepted here. The rules of the spec check that it is a schedule. */

@@ -26,6 +26,7 @@ import { addressFolder, clearAddresses, clearStaleTables, httpRelayFolder, Kerne
 import type { PrivateAddresses } from "./private-addresses.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
 import { bindsSourceFile, relayFlag, type Forward } from "./table.ts";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 
 export interface AddressOptions extends CheckPorts {
   readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
@@ -248,7 +249,7 @@ export class ServiceAddresses {
   }
 
   async #subnetsOf({ template, tenant }: Task): Promise<readonly string[]> {
-    if (template.kind !== "container" || this.#means === "loopback") return [];
+    if (!hasContainerNetwork(template) || this.#means === "loopback") return [];
     return (await readContainerSubnets(this.#options.folder.path, tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
   }
 

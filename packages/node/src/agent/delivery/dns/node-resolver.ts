@@ -26,6 +26,7 @@ import {
 } from "./resolv-conf.ts";
 import { ScopeHosts, scopeKeyOf } from "./scope-hosts.ts";
 import type { Zone } from "./zone.ts";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 
 export interface NodeResolverOptions {
   readonly folder: AgentFolder;
@@ -81,7 +82,7 @@ export class NodeResolver {
     this.#leavePortTo([task]);
     try {
       if (task.template.dns === false) return undefined;
-      if (task.template.kind !== "container") return await this.#onLoopback(task, task.scope);
+      if (!hasContainerNetwork(task.template)) return await this.#onLoopback(task, task.scope);
       if (process.getuid?.() !== 0) return undefined;
       await this.#admit(task.tenant, await readContainerSubnets(this.#options.folder.path, task.tenant));
       return await this.#forContainers(task, task.scope);
@@ -96,14 +97,14 @@ export class NodeResolver {
     this.#leavePortTo(tasks);
     const withResolver = tasks.filter(({ resolver }) => resolver !== undefined);
     const attached = withResolver.filter((task) => !hasInterface(task));
-    const onHost = attached.filter(({ template }) => template.kind !== "container");
+    const onHost = attached.filter(({ template }) => !hasContainerNetwork(template));
     const warn = (error: unknown): undefined => this.#warn(error);
     for (const task of attached) this.#scopeHosts.adopt(task);
     // Tasks with the same file name share a listener and their files, so one of them stands for all.
     for (const task of new Map(onHost.map((one) => [fileNameOf(one, one.resolver?.scope), one])).values())
       await this.#onLoopback(task, task.resolver?.scope).catch(warn);
     // Admitting no new subnet loads the stored ones.
-    const containers = attached.filter(({ template }) => template.kind === "container");
+    const containers = attached.filter(({ template }) => hasContainerNetwork(template));
     for (const task of new Map(containers.map((one) => [one.resolver?.address, one])).values())
       await this.#admit(null, [])
         .then(() => this.#forContainers(task, task.resolver?.scope))
@@ -111,7 +112,8 @@ export class NodeResolver {
     const inRouter = withResolver.filter((task) => hasInterface(task) && task.template.kind === "process");
     for (const task of inRouter) this.atGateway(task, task.resolver?.nameservers[0] ?? "");
     // Linux drops the mounts over the node's resolv.conf when that file is replaced.
-    for (const task of [...onHost, ...inRouter]) await remount(task, pidOf(task)).catch(warn);
+    for (const task of [...onHost, ...inRouter])
+      if (task.template.kind !== "container") await remount(task, pidOf(task)).catch(warn);
   }
 
   /** A task with an interface asks its gateway, and the router passes that to the listener of `listenAt`. */

@@ -4,6 +4,7 @@
  */
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Task } from "../../workloads/runtime/runtime.ts";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 
 /** A task is attached a moment before the supervisor lists it with its resolver. */
 const unusedMsMin = 60_000;
@@ -11,7 +12,7 @@ const candidatesMax = 64;
 
 /** Undefined for a task outside applications. A container cannot reach the loopback's addresses, so it has others. */
 export function scopeKeyOf({ tenant, template }: Task, scope: string | undefined): string | undefined {
-  return scope === undefined ? undefined : `${template.kind === "container" ? "containers" : "tenant"} ${tenant ?? ""} ${scope}`;
+  return scope === undefined ? undefined : `${hasContainerNetwork(template) ? "containers" : "tenant"} ${tenant ?? ""} ${scope}`;
 }
 
 export class ScopeHosts {

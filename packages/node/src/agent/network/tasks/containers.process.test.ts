@@ -25,8 +25,19 @@ describe.skipIf(guestObstacle() !== null || process.env["AETHER_TESTS"] === "sho
       rmSync(folder, { recursive: true });
     });
 
+    let dockerd: Promise<void> | undefined;
+    const needDockerd = (): Promise<void> => (dockerd ??= startDockerd(guest));
+
+    it.each(["podman", "docker"])("%s: a container with host access reaches its engine and its application", async (engine) => {
+      if (engine === "docker") await needDockerd();
+      else
+        await guest.run(`mkdir -p /run/podman; setsid podman system service --time=0 >/dev/null 2>&1 &
+          until [ -S /run/podman/podman.sock ]; do kill -0 $!; sleep 1; done`);
+      await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs hostAccess /var/tmp/${engine}-host`);
+    });
+
     it.each(["podman", "docker"])("%s: a running container is adopted, and reaches one with an interface", async (engine) => {
-      if (engine === "docker") await startDockerd(guest);
+      if (engine === "docker") await needDockerd();
       await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs containers /var/tmp/${engine}`);
     });
   },

@@ -154,6 +154,7 @@ export class NodeLinks implements TaskLinks {
   /** A guest keeps its link through a migration, since that is part of its hardware. */
   #linkOf({ template, vlan, incoming }: NodeAssignment): NetworkLink {
     if (incoming !== undefined) return incoming.machine.link ?? "host";
+    if (template.container?.hostNetwork === true) return "host";
     const ownLink = template.kind === "vm" ? "tap" : "veth";
     if (asksForInterface(template)) return ownLink;
     if (this.#options.network.settings?.mode !== "enforcing" || template.kind === "process") return "host";

@@ -59,7 +59,8 @@ export class Meter {
       if (!this.#series.has(task.id)) this.#series.set(task.id, new RecentSeries(2));
       if (this.#isMeasurable(task))
         this.#series.get(task.id)!.add(this.#latest.at, now.at, [isSameRun ? cpuMillis : null, memoryBytes]);
-      ours.cpuMillis += Math.min(cpuMillis, task.reservation.cpuMillis);
+      // An instance gives up the CPU beyond its reservation as soon as another wants it. The same is not true of memory.
+      ours.cpuMillis += task.template.cpuLimitMillis === undefined ? Math.min(cpuMillis, task.reservation.cpuMillis) : cpuMillis;
       ours.memoryBytes += Math.min(memoryBytes, task.reservation.memoryBytes);
       await nextTurn();
     }

@@ -97,6 +97,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
     case "level-7":
     case "capability":
       return null;
+    case "host-access":
+      return what === "engine-socket" ? runtimes.probe(what) : null;
     case "program":
       return lackOfProgram(what);
     case "user":

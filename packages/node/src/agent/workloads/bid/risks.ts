@@ -63,10 +63,11 @@ export class Risks {
   /** How meeting this need could give a workload the secrets of the member on this machine, as the subject of a sentence; or null. */
   async #wayToMember(need: string): Promise<string | null> {
     const { memberFolder } = this.#ports;
-    const [, kind, what = ""] = /^(user|folder|driver|device|capability):(.*)$/s.exec(need) ?? [];
+    const [, kind, what = ""] = /^(user|folder|driver|device|capability|host-access):(.*)$/s.exec(need) ?? [];
     if (memberFolder === undefined || kind === undefined || isOpenLabel(this.#ports.labels())) return null;
     // No list of harmless ones could be complete: a device may be a link to a disk, and kernels add to what a capability allows.
     if (kind === "device" || kind === "capability") return `the ${kind} ${what}`;
+    if (kind === "host-access") return `the host access ${what}`;
     if (trustInView(this.#ports.things?.() ?? {}).policy !== null && isHostNeed(need))
       return `with signers, any ${describeHostNeed(kind)}`;
     if (kind === "driver") return null;

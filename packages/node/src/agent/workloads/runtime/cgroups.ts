@@ -213,3 +213,8 @@ function succeeds(act: () => void): boolean {
     return false;
   }
 }
+
+export function setCpuWeight(cgroups: readonly string[], cpuWeight: number): void {
+  for (const cgroup of cgroups)
+    if (!writeSetting(cgroup, "cpu.weight", cpuWeight)) writeSetting(cgroup, "cpu.shares", Math.round((1_024 * cpuWeight) / 100));
+}

@@ -20,6 +20,9 @@ const helpers: Makers<Pick<Runtime, "probe">> = {
   names: () => ({ probe: () => Promise.resolve(null) }),
   "scoped-names": () => ({ probe: () => Promise.resolve(null) }),
   "volume-settings": () => ({ probe: () => Promise.resolve(null) }),
+  "engine-socket": (dataDir) => ({
+    probe: async () => (await import("./container/engine-socket.ts")).lackOfEngineSocket(dataDir),
+  }),
   virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
   uefi: () => ({ probe: async () => (await import("./vm/firmware.ts")).probeUefi(false) }),
   "secure-boot": () => ({ probe: async () => (await import("./vm/firmware.ts")).probeUefi(true) }),

@@ -23,6 +23,9 @@ import { systemPath, type Program } from "./shim.ts";
 import { makeFolderLink, removeFolderLink } from "./stable-paths.ts";
 import { runTool } from "./tool.ts";
 import { putInWorkFolder, workFolderOf } from "./work-folder.ts";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { setCpuWeight } from "./cgroups.ts";
+import { precedenceOf, protectDaemons } from "./contention.ts";
 
 const nodeFolder = dirname(installedNode());
 const folders = `${process.env["PATH"] ?? ""}:${systemPath}`.split(":").filter((folder) => folder.startsWith("/"));
@@ -85,14 +88,17 @@ export class ProcessRuntime implements Runtime {
     if (task.isOpen) await openUp(task, this.#launcher.runFolder(task));
     // Firewall rules let a tenant's process receive only at its own ports. If they cannot be set, it starts all the same: the node was
     // accepted as it is, or the agent's next check raises an alert.
-    const prepareNetwork = async (cgroups: readonly string[]): Promise<void> => {
+    const { cpuWeight, oomScore } = precedenceOf(template);
+    await protectDaemons(template);
+    const prepareCgroups = async (cgroups: readonly string[]): Promise<void> => {
+      setCpuWeight(cgroups, cpuWeight);
       if (isConfined(task)) await filterPorts(task, cgroups);
       await inputs.joinNetwork?.(task.network?.link === "veth" ? { kind: "veth" } : { kind: "host", cgroups });
     };
     await this.#launcher.start(
       task,
-      { ...inNetwork(task, asAccount(task, program)), limits: template.resources },
-      prepareNetwork,
+      { ...inNetwork(task, asAccount(task, program)), limits: limitsOf(template), oomScore },
+      prepareCgroups,
     );
   }
 

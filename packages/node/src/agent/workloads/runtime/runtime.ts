@@ -164,7 +164,7 @@ export interface Runtime {
   /** Gives a running container the task's `hosts`. False: it has not started yet. */
   setHosts?(task: Task): Promise<boolean>;
   /** The address that its engine has given a container, or "" once that has ended. */
-  sourceAddressOf?(task: Task): Promise<string>;
+  sourceAddressOf?(task: Task): Promise<string | undefined>;
   /** Frees all but its log and volumes. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */

@@ -39,6 +39,7 @@ export interface Program {
   readonly command: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly cwd: string;
+  readonly oomScore?: number;
 }
 
 /**
@@ -46,7 +47,7 @@ export interface Program {
  * script from running. It answers with one line: "started", or why not.
  */
 export function startScript(
-  { command, environment, cwd }: Program,
+  { command, environment, cwd, oomScore = 500 }: Program,
   folder: string,
   cgroups: readonly string[],
   gate = "",
@@ -61,7 +62,7 @@ set -e
 exec 2>&3 3>&-
 ${cgroups.map((cgroup) => `echo 0 >${quoted(`${cgroup}/cgroup.procs`)}`).join("\n")}
 ${gate}
-echo 500 2>/dev/null >/proc/self/oom_score_adj || :
+echo ${oomScore} 2>/dev/null >/proc/self/oom_score_adj || :
 cd ${quoted(cwd)}
 read -r stat </proc/self/stat
 echo "$stat" >${quoted(`${folder}/pid`)}

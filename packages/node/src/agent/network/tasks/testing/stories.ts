@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { execSync, spawn } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createConnection } from "node:net";
 import { text } from "node:stream/consumers";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { NetworkMode } from "@aether/core/internal/network/protocol/view-key";
@@ -24,6 +25,7 @@ import { NodeNetwork, removeNetwork } from "../../node-network.ts";
 import type { Tunnels } from "../../ports.ts";
 import { Programs } from "../../programs.ts";
 import { NodeLinks } from "../node-links.ts";
+import { pidsIn } from "../../../workloads/runtime/cgroups.ts";
 
 const [story = "", dataDir = "/var/tmp/links"] = process.argv.slice(2);
 const host = "192.0.2.1";
@@ -180,6 +182,38 @@ async function containers(): Promise<void> {
   assert.equal(sh(`${process.env["AETHER_CONTAINER_ENGINE"]} ps -aq`), "");
 }
 
+/** One container has all host access and no limits. It calls a service of its application, which has an interface. */
+async function hostAccess(): Promise<void> {
+  const image = { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" };
+  const resolver = { address: "127.9.9.9:53", nameservers: ["127.9.9.9"], files: {} };
+  const changes = { artifacts: { [image.digest]: "/payload/image.tar" }, resolver, hosts: { db: "240.0.0.5" } };
+  const resources = { cpuMillis: 50, memoryBytes: 32 * 2 ** 20, diskBytes: 0 };
+  const unlimited = { kind: "container", image, resources, cpuLimitMillis: 0, memoryLimitBytes: 0 } as const;
+  await setMode("enforcing");
+  const ports = [{ name: "main", protocol: "tcp", service: 80 }] as const;
+  const server = await start(buildTask("server", { kind: "process", command: serving, ports, ownNetwork: true }));
+  await untilMatch(() => logOf(server), /at .*:80\n$/);
+  const container = { privileged: true, hostNetwork: true, engineSocket: "/engine.sock" } as const;
+  const script = `cat /etc/resolv.conf /etc/hosts; ${call(addresses.server, 80)}; exec busybox sleep 600`;
+  const client = await start(buildTask("client", { ...unlimited, container, command: ["sh", "-c", script] }, changes));
+  assert.equal(client.network?.link, "host");
+  await untilMatch(() => logOf(client), /hello|refused/);
+  for (const line of [/^hello$/m, /^240.0.0.5\s+db/m, /^nameserver 127.9.9.9$/m]) assert.match(logOf(client), line);
+  assert.equal(sh(call(addresses.server, 80)), "refused");
+
+  const [cgroup = ""] = runtimes.launcher.locate(client).cgroups;
+  const pid = pidsIn(cgroup).find((each) => /^NSpid:\t\d+\t1$/m.test(sh(`cat /proc/${each}/status || :`)));
+  const own = `/sys/fs/cgroup$(cut -d: -f3 /proc/${pid}/cgroup)`;
+  assert.equal(sh(`readlink /proc/${pid}/ns/net`), sh("readlink /proc/self/ns/net"));
+  assert.equal(sh(`grep CapEff /proc/${pid}/status`), sh("grep CapEff /proc/self/status"));
+  assert.equal(sh(`cat ${own}/memory.max ${own}/cpu.max ${cgroup}/cpu.weight`), "max\nmax 100000\n5");
+  assert.ok(Number(sh(`cat /proc/${pid}/oom_score_adj`)) > 900);
+  const socket = createConnection(`/proc/${pid}/root/engine.sock`);
+  socket.write("GET /_ping HTTP/1.0\r\n\r\n");
+  assert.match(await text(socket), /^HTTP\/1.. 200[^]*OK/);
+  for (const task of [client, server]) await remove(task);
+}
+
 /** A QEMU without a machine joins the task's tap to a second one, on which the node's own DHCP client plays the guest. */
 async function tap(): Promise<void> {
   await setMode("enforcing");
@@ -217,7 +251,7 @@ async function tap(): Promise<void> {
 setInterval(() => undefined, 60_000);
 sh(`ip link set lo up; ip address replace ${host}/32 dev lo`);
 try {
-  await { processes, containers, tap }[story as "tap"]();
+  await { processes, containers, hostAccess, tap }[story as "tap"]();
   assert.equal(sh("ip netns list").split("\n").length, 1);
 } finally {
   for (const name of Object.keys(addresses))

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
-import { confine, lackOfUnified, removeCgroup, type Limits } from "../cgroups.ts";
+import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Limits } from "../cgroups.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
 import { macAddress } from "../mac-address.ts";
 import { isAlive, processOf } from "../processes.ts";
@@ -17,8 +17,11 @@ import { startMsMax, type Engine } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
-import { commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
+import { bindOption, commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { precedenceOf } from "../contention.ts";
+import { bindEngineSocket } from "./engine-socket.ts";
 
 type Place = Pick<Task, "id" | "folder">;
 
@@ -61,13 +64,22 @@ export class PodmanEngine implements Engine {
     const namespace = task.network?.namespace;
     if (namespace !== undefined) await inputs.joinNetwork?.({ kind: "veth" });
     const options = [
-      ...(namespace === undefined
-        ? await this.#networks.options(task, macAddress(task, "tenant"))
-        : [`--network=ns:${namespace}`]),
+      ...(await this.#networkOptions(task)),
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
+      ...(await bindEngineSocket(task, "podman")).map(bindOption),
     ];
-    await this.#run(task, task.template.resources, [...options, imageId, ...taskArguments(task)], hasSecretVariables(task));
+    const prepareCgroups = async (cgroups: readonly string[]): Promise<void> => {
+      setCpuWeight(cgroups, precedenceOf(task.template).cpuWeight);
+      if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups });
+    };
+    await this.#run(
+      task,
+      limitsOf(task.template),
+      [...options, imageId, ...taskArguments(task)],
+      hasSecretVariables(task),
+      prepareCgroups,
+    );
     if (process.getuid?.() === 0 && namespace === undefined) await admitPublishedPorts();
   }
 
@@ -112,8 +124,20 @@ export class PodmanEngine implements Engine {
     await removeSecrets(task);
   }
 
+  async #networkOptions(task: Task): Promise<readonly string[]> {
+    if (task.template.container?.hostNetwork === true) return ["--network=host"];
+    const namespace = task.network?.namespace;
+    return namespace === undefined ? this.#networks.options(task, macAddress(task, "tenant")) : [`--network=ns:${namespace}`];
+  }
+
   /** Resolves when the container has a process. */
-  async #run(task: Place, limits: Limits, words: readonly string[], hasSecrets = false): Promise<void> {
+  async #run(
+    task: Place,
+    limits: Limits,
+    words: readonly string[],
+    hasSecrets = false,
+    prepareCgroups?: (cgroups: readonly string[]) => Promise<void>,
+  ): Promise<void> {
     const runFolder = this.#launcher.runFolder(task);
     await rm(pidFile(task), { force: true });
     const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
@@ -127,7 +151,7 @@ export class PodmanEngine implements Engine {
       await moveBundle(task, join(runFolder, "bundle"));
     }
     const command = hasSecrets ? ["podman", "start", "--attach", containerName(task)] : ["podman", "run", ...all];
-    await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null });
+    await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null }, prepareCgroups);
     const began = performance.now();
     const waitedMs = () => performance.now() - began;
     while (this.pidOf(task) === null && this.#launcher.locate(task).pid !== undefined && waitedMs() < startMsMax)

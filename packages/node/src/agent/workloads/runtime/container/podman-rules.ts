@@ -10,6 +10,7 @@ import { chooseEngine } from "./engine-choice.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
 import { hasOwnInterface } from "../own-interface.ts";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 
 interface Container {
   readonly task: Task;
@@ -37,7 +38,7 @@ export class PodmanRules {
 
   /** Call it every few seconds. */
   async check(): Promise<void> {
-    const containers = this.#tasks().filter((task) => task.template.kind === "container" && !hasOwnInterface(task));
+    const containers = this.#tasks().filter((task) => hasContainerNetwork(task.template) && !hasOwnInterface(task));
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.

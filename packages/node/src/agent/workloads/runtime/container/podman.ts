@@ -11,6 +11,7 @@ import { runTool } from "../tool.ts";
 import { listBinds, type Bind } from "./binds.ts";
 import { pidsMax } from "./engine.ts";
 import { hasLowPort, hasOwnInterface, listHostEntries } from "../own-interface.ts";
+import { precedenceOf, tmpfsBytesOf, usualOomScore } from "../contention.ts";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
 
@@ -41,16 +42,19 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
   const { user, ports } = task.template;
   const command = startCommand(task);
   const host = isIPv6(task.host) ? `[${task.host}]` : task.host;
+  const isOnHost = task.template.container?.hostNetwork === true;
+  const { oomScore } = precedenceOf(task.template);
   return [
     "--pull=never",
-    `--hostname=${task.workload}-${task.slot}`,
+    ...(isOnHost ? [] : [`--hostname=${task.workload}-${task.slot}`]),
+    ...(oomScore === usualOomScore ? [] : [`--oom-score-adj=${oomScore}`]),
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
     ...(task.resolver?.nameservers ?? []).map((server) => `--dns=${server}`),
     ...listHostEntries(task).map((entry) => `--add-host=${entry}`),
     // With an interface it listens at its natural ports, whatever its user. Docker allows that by itself.
     ...(hasOwnInterface(task) && hasLowPort(task) ? ["--sysctl=net.ipv4.ip_unprivileged_port_start=0"] : []),
-    ...(hasOwnInterface(task) ? [] : ports).map(({ name, to, protocol }) => {
+    ...(hasOwnInterface(task) || isOnHost ? [] : ports).map(({ name, to, protocol }) => {
       const port = task.ports[name];
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;
     }),
@@ -63,18 +67,21 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
 export const taskArguments = (task: Task): readonly string[] => fillCommand(task, task.template.container?.args ?? []);
 
 function containerOptions(task: Task): readonly string[] {
-  const { container = {}, resources } = task.template;
+  const { container = {} } = task.template;
   const { workingDir, readOnlyRoot, dropCapabilities = [], capabilities = [], sysctls = {} } = container;
   const { devices = [], tmpfs = [] } = container;
   return [
     ...(workingDir === undefined ? [] : [`--workdir=${workingDir}`]),
     ...(readOnlyRoot ? ["--read-only"] : []),
+    ...(container.privileged ? ["--privileged"] : []),
+    // SELinux keeps a container from the engine's socket.
+    ...(container.engineSocket === undefined ? [] : ["--security-opt=label=disable"]),
     ...dropCapabilities.map((name) => `--cap-drop=${name}`),
     ...capabilities.map((name) => `--cap-add=${name}`),
     ...Object.entries(sysctls).map(([name, value]) => `--sysctl=${name}=${value}`),
     ...devices.map(({ source, path, readOnly }) => `--device=${source}:${path}:${readOnly ? "r" : "rw"}`),
     // podman would fill it with what the image has there, and give it that folder's mode.
-    ...tmpfs.map(({ path, sizeBytes = resources.memoryBytes }) =>
+    ...tmpfs.map(({ path, sizeBytes = tmpfsBytesOf(task.template) }) =>
       ["--mount=type=tmpfs", csvField(`target=${path}`), `tmpfs-size=${sizeBytes}`, "tmpfs-mode=1777", "notmpcopyup"].join(","),
     ),
   ];
@@ -83,7 +90,7 @@ function containerOptions(task: Task): readonly string[] {
 /** podman reads the value of `--mount` as one line of CSV. */
 const csvField = (field: string): string => `"${field.replaceAll('"', '""')}"`;
 
-function bindOption({ source, path, isReadOnly, isPrivate, isCommon, isGiven }: Bind): string {
+export function bindOption({ source, path, isReadOnly, isPrivate, isCommon, isGiven }: Bind): string {
   const options = [
     isReadOnly ? "ro=true" : [],
     isPrivate ? "relabel=private" : [],

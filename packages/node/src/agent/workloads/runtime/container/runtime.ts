@@ -19,6 +19,7 @@ import { chooseEngine, engineFile } from "./engine-choice.ts";
 import type { Engine } from "./engine.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { PodmanEngine } from "./podman-engine.ts";
+import { protectDaemons } from "../contention.ts";
 
 /** After the container has ended, the engine takes down its network and mounts. */
 const cleanupMsMax = 60_000;
@@ -76,6 +77,7 @@ export class ContainerRuntime implements Runtime {
   async start(task: Task, inputs: Inputs): Promise<void> {
     if ((await this.#launcher.observe(task)).state === "running") return;
     await writeFile(engineFile(task.folder), this.#name, { flag: "wx" }).catch(() => undefined);
+    await protectDaemons(task.template);
     const run = async (): Promise<void> => {
       const imageId = await this.#images.idForStart(task);
       await this.#requireVolumes(task, imageId);
@@ -92,7 +94,9 @@ export class ContainerRuntime implements Runtime {
     if (source !== undefined) await inputs.joinNetwork?.({ kind: "host", source });
   }
 
-  sourceAddressOf = (task: Task): Promise<string> => this.#engine.sourceAddressOf(task);
+  /** The private network knows a container with the node's network by its cgroup, as it knows a process. */
+  sourceAddressOf = async (task: Task): Promise<string | undefined> =>
+    task.template.container?.hostNetwork === true ? undefined : this.#engine.sourceAddressOf(task);
 
   /**
    * A job's container that has ended has no exit code until its engine has cleaned up. If it counted as running until then, a timeout or a

@@ -23,6 +23,8 @@ import { guestExec } from "./guest-exec.ts";
 import { MiB, screenSocket } from "./hardware.ts";
 import { prepareEmptyDisks, writeEmptySeed } from "./incoming.ts";
 import { writeSeed, type GuestCommands } from "./seed.ts";
+import { setCpuWeight } from "../cgroups.ts";
+import { precedenceOf } from "../contention.ts";
 
 /** An engine runs in the task's run folder, and writes the serial console to its standard output. */
 export interface Engine {
@@ -96,6 +98,7 @@ export class MachineRuntime implements Runtime {
     await (task.incoming === undefined ? writeSeed(cwd, task, inputs, plan.guest) : writeEmptySeed(cwd, task.incoming.machine));
     await writeTpmKey(cwd, task, inputs);
     const { cpuMillis, memoryBytes } = task.template.resources;
+    const { cpuWeight, oomScore } = precedenceOf(task.template);
     this.#starting.add(task.id);
     try {
       if (plan.boot !== undefined) await writeFile(unbootedMarker(task), "");
@@ -104,9 +107,11 @@ export class MachineRuntime implements Runtime {
         environment: { PATH: toolEnvironment()["PATH"] ?? "" },
         cwd,
         limits: { cpuMillis, memoryBytes: memoryBytes + overheadBytes },
+        oomScore,
       };
       const link = task.network?.link;
       await this.#launcher.start(task, program, async (cgroups) => {
+        setCpuWeight(cgroups, cpuWeight);
         if (link === "host") await inputs.joinNetwork?.({ kind: "host", cgroups });
       });
       await this.#awaitEngine(task, cwd);

@@ -6,9 +6,20 @@ import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { namesIn, textIn } from "../../../../monitoring/telemetry/reading.ts";
-import { cgroupMount, confine, killAll, pidsIn, sawOom, sharedProperties, unseal, writeSetting } from "../../cgroups.ts";
+import {
+  cgroupMount,
+  confine,
+  killAll,
+  pidsIn,
+  sawOom,
+  setCpuWeight,
+  sharedProperties,
+  unseal,
+  writeSetting,
+} from "../../cgroups.ts";
 import type { Task } from "../../runtime.ts";
 import { runTool } from "../../tool.ts";
+import { precedenceOf } from "../../contention.ts";
 
 const systemctl = (...words: readonly string[]) => runTool("systemctl", words, { timeout: 120_000 });
 
@@ -26,12 +37,15 @@ export async function makeCgroup(
 ): Promise<{ readonly path: string; readonly parent: string }> {
   const isSlice = driver === "systemd";
   const [path = ""] = isSlice ? [slicePath(dataDir, task)] : confine(dataDir, `${task.id}.container`, null).cgroups;
+  const { cpuWeight } = precedenceOf(task.template);
   if (isSlice) {
     // An empty value first, because a list of addresses would be added to the earlier one.
     const properties = ["IPAddressDeny=", ...sharedProperties(process.env["AETHER_WORKLOAD_DENY"])];
     await systemctl("set-property", "--runtime", basename(dirname(path)), ...properties);
     await systemctl("start", basename(path));
-  }
+    // systemd would overwrite a weight that it does not know of.
+    await systemctl("set-property", "--runtime", basename(path), `CPUWeight=${cpuWeight}`);
+  } else setCpuWeight([path], cpuWeight);
   if (!existsSync(join(path, "cgroup.events")))
     throw new Error("the agent cannot make a cgroup for the container; run it as root");
   unseal(path);

@@ -12,6 +12,8 @@ import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
 import { hasOwnInterface, listHostEntries } from "../../own-interface.ts";
 import { holderName } from "./holder.ts";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { precedenceOf, tmpfsBytesOf } from "../../contention.ts";
 
 interface Parts {
   readonly imageId: string;
@@ -68,6 +70,8 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
 
 /** For a container in Docker's own network. Docker refuses all of this for one that shares a holder's. */
 function buildNetwork(task: Task): { readonly config: object; readonly host: object } {
+  const names = { Dns: task.resolver?.nameservers ?? [], ExtraHosts: listHostEntries(task) };
+  if (task.template.container?.hostNetwork === true) return { config: {}, host: { NetworkMode: "host", ...names } };
   const published = task.template.ports.map(({ name, to, protocol }) => ({
     key: portKey(to ?? task.ports[name] ?? 0, protocol),
     HostIp: task.host,
@@ -81,8 +85,7 @@ function buildNetwork(task: Task): { readonly config: object; readonly host: obj
     host: {
       NetworkMode: natName(task.tenant),
       PortBindings: Object.groupBy(published, ({ key }) => key),
-      Dns: task.resolver?.nameservers ?? [],
-      ExtraHosts: listHostEntries(task),
+      ...names,
     },
   };
 }
@@ -95,15 +98,16 @@ function findCommand(task: Task, { Entrypoint, Cmd }: ImageConfig): readonly str
   return command;
 }
 
-function buildLimits({ template: { resources } }: Task): object {
-  const memory = resources.memoryBytes === 0 ? 0 : Math.max(memoryBytesMin, resources.memoryBytes);
-  const quotaUs = Math.round((Math.max(10, resources.cpuMillis) * periodUs) / 1_000);
+function buildLimits({ template }: Task): object {
+  const { cpuMillis, memoryBytes } = limitsOf(template);
+  const memory = memoryBytes === 0 ? 0 : Math.max(memoryBytesMin, memoryBytes);
+  const quotaUs = Math.round((Math.max(10, cpuMillis) * periodUs) / 1_000);
   return {
     Memory: memory,
     MemorySwap: memory,
-    ...(resources.cpuMillis > 0 && { CpuPeriod: periodUs, CpuQuota: quotaUs }),
+    ...(cpuMillis > 0 && { CpuPeriod: periodUs, CpuQuota: quotaUs }),
     PidsLimit: pidsMax,
-    OomScoreAdj: 500,
+    OomScoreAdj: precedenceOf(template).oomScore,
   };
 }
 
@@ -112,6 +116,7 @@ function buildPrivileges({ template }: Task): object {
   const { capabilities = [], dropCapabilities: dropped = [], sysctls = {}, devices = [] } = template.container ?? {};
   const kept = dropped.includes("ALL") ? [] : [...usualCapabilities, "SYS_CHROOT"].filter((name) => !dropped.includes(name));
   return {
+    ...(template.container?.privileged === true && { Privileged: true }),
     CapDrop: ["ALL"],
     CapAdd: [...new Set([...kept, ...capabilities])],
     Sysctls: sysctls,
@@ -123,8 +128,8 @@ function buildPrivileges({ template }: Task): object {
   };
 }
 
-function buildMounts({ template: { container = {}, resources } }: Task, binds: readonly Bind[]): object {
-  const { readOnlyRoot = false, tmpfs = [] } = container;
+function buildMounts({ template }: Task, binds: readonly Bind[]): object {
+  const { readOnlyRoot = false, tmpfs = [] } = template.container ?? {};
   const scratch = readOnlyRoot ? scratchFolders.filter((path) => !binds.some((bind) => bind.path === path)) : [];
   const inMemory: typeof tmpfs = [...scratch.map((path) => ({ path })), ...tmpfs];
   return {
@@ -132,7 +137,7 @@ function buildMounts({ template: { container = {}, resources } }: Task, binds: r
     Mounts: binds.map(({ source, path, isReadOnly }) => ({ Type: "bind", Source: source, Target: path, ReadOnly: isReadOnly })),
     // Docker's default is noexec.
     Tmpfs: Object.fromEntries(
-      inMemory.map(({ path, sizeBytes = resources.memoryBytes }) => [path, `exec,mode=1777,size=${sizeBytes}`]),
+      inMemory.map(({ path, sizeBytes = tmpfsBytesOf(template) }) => [path, `exec,mode=1777,size=${sizeBytes}`]),
     ),
   };
 }

@@ -26,6 +26,7 @@ import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
 import { removeHolder, startHolder } from "./holder.ts";
+import { bindEngineSocket } from "../engine-socket.ts";
 
 interface Daemon {
   readonly CgroupDriver: string;
@@ -79,13 +80,18 @@ export class DockerEngine implements Engine {
     const name = containerName(task);
     const { CgroupDriver } = await readDaemon();
     const image = await readImageConfig(imageId);
-    const binds = [...listBinds(task, inputs), ...(await this.#writeSecrets(task, inputs, image))];
+    const binds = [
+      ...listBinds(task, inputs),
+      ...(await this.#writeSecrets(task, inputs, image)),
+      ...(await bindEngineSocket(task, "docker")),
+    ];
     if (hasOwnInterface(task)) {
       const ofPid = await startHolder(task);
       await inputs.joinNetwork?.({ kind: "veth", ofPid });
     }
     await this.#launcher.startThroughDaemon(task, async () => {
       const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);
+      if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups: [cgroup] });
       const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
       await docker("POST", `/containers/create?name=${name}`, { json });
       await giveToUser(name, task.template.user ?? image.User ?? "", binds);

@@ -1,0 +1,14 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { listOf } from "../../kernel/fields.ts";
+import { hostAccessKinds } from "../spec/privileges.ts";
+
+export const HostGrant = Schema.Struct({ access: listOf(Schema.Literals(hostAccessKinds), hostAccessKinds.length) });
+export type HostGrant = typeof HostGrant.Type;
+
+/** The id is an application's name, and `access` all that it has from now on. */
+export const HostGrantSet = defineEvent({ type: "HostGrantSet", v: 1, level: 7, fields: HostGrant.fields });
+export const HostGrantRemoved = defineEvent({ type: "HostGrantRemoved", v: 1, level: 7, fields: {} });
+
+export const hostGrantEvents = [HostGrantSet, HostGrantRemoved];
+export type HostGrantEvent = EventOf<(typeof hostGrantEvents)[number]>;
