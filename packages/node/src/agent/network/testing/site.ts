@@ -4,7 +4,7 @@
  */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
@@ -62,6 +62,7 @@ export class Site {
 
   /** The network of a newly started agent. */
   startAgent(node: keyof typeof lanAddresses, environment: () => HostEnvironment): NodeNetwork {
+    mkdirSync(join(this.folder, node), { recursive: true });
     return new NodeNetwork({
       node,
       dataDir: join(this.folder, node),
