@@ -6,6 +6,7 @@ import { hash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { ProxyFolder, waitUntil } from "../../delivery/ingress/proxy-folder.ts";
 import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { Programs } from "../programs.ts";
 import type { Device, KernelState } from "./ports.ts";
 
 export type Engine = KernelState["engine"];
@@ -23,6 +24,7 @@ const ip = (...words: readonly string[]): Promise<string> => runTool("ip", words
 export class TunnelInterface {
   readonly #device: Device;
   readonly #namespace: string;
+  readonly #router: Programs;
   readonly #folder: ProxyFolder;
   /** Its name until it is in the router. The control socket of wireguard-go keeps it, so it is unique on the computer. */
   readonly #firstName: string;
@@ -30,6 +32,7 @@ export class TunnelInterface {
   constructor(dataDir: string, namespace: string, device: Device) {
     this.#device = device;
     this.#namespace = namespace;
+    this.#router = new Programs().inNamespace(namespace);
     this.#folder = new ProxyFolder(dataDir, `network/${interfaceNames[device]}`);
     this.#firstName = `ae${hash("sha256", dataDir).slice(0, 8)}-${interfaceNames[device]}`;
   }
@@ -41,7 +44,7 @@ export class TunnelInterface {
     // `wg` prefers a control socket of that name to the kernel, and the host may have a wg0 of its own under wireguard-go.
     const hidden = ["unshare", "--mount", "sh", "-c", `mount -t tmpfs none ${socketFolder} && exec "$@"`, "sh"];
     const isNameTaken = existsSync(`${socketFolder}/${name}.sock`);
-    return { command: [...this.#inRouter(), ...(isNameTaken ? hidden : []), "wg"], name };
+    return { command: [...this.#router.prefix, ...(isNameTaken ? hidden : []), "wg"], name };
   }
 
   /** Call it only while the router has no such interface. */
@@ -81,16 +84,12 @@ export class TunnelInterface {
 
   async #startProcess(): Promise<void> {
     if (!(await hasWireguardGo())) throw new Error(noEngine);
-    const command = [...(this.#device === "direct" ? [] : this.#inRouter()), "wireguard-go", "--foreground", this.#firstName];
+    const command = [...(this.#device === "direct" ? [] : this.#router.prefix), "wireguard-go", "--foreground", this.#firstName];
     // It logs to its standard output. The variable turns off a banner that would hide the last words.
     this.#folder.spawn("proxy", 'LOG_LEVEL=error WG_PROCESS_FOREGROUND=1 exec "$@" >&2\n', command);
     const hasSocket = (): boolean => existsSync(`${socketFolder}/${this.#firstName}.sock`);
     await waitUntil(() => hasSocket() || !this.#folder.runs("proxy"), startMs);
     if (!hasSocket()) throw new Error(`wireguard-go did not start: ${this.#folder.lastWordsOf("proxy") || "it took too long"}`);
-  }
-
-  #inRouter(): readonly string[] {
-    return ["nsenter", `--net=/run/netns/${this.#namespace}`];
   }
 }
 

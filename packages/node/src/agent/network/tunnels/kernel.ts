@@ -1,6 +1,6 @@
 /** Reads and changes the tunnels with `wg` and `ip`. */
-import { runToEnd } from "../../../host/run-to-end.ts";
-import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { runTool } from "../../workloads/runtime/tool.ts";
 import { interfaceNames, TunnelInterface, type Engine } from "./interfaces.ts";
 import type { Device, DeviceChange, DeviceState, KernelState, PeerState, TunnelKernel, TunnelRoute } from "./ports.ts";
 
@@ -52,8 +52,7 @@ export class WireguardKernel implements TunnelKernel {
     const { command, name } = this.#interfaces[device].control(this.#engines[device]);
     const set = [...command, "set", name];
     // Node gives a child a socket as its input, which cannot be opened by a path. `cat` makes a pipe of it.
-    if (privateKey !== undefined)
-      await run("wg", ["sh", "-c", 'cat | "$@"', "sh", ...set, "private-key", "/dev/stdin"], privateKey);
+    if (privateKey !== undefined) await run(["sh", "-c", 'cat | "$@"', "sh", ...set, "private-key", "/dev/stdin"], privateKey);
     const clauses = [
       ...peers.map(({ key, endpoint, prefixes }) =>
         ["peer", key, "persistent-keepalive", String(keepaliveSeconds)].concat(
@@ -63,9 +62,12 @@ export class WireguardKernel implements TunnelKernel {
       ),
       ...removedKeys.map((key) => ["peer", key, "remove"]),
     ];
-    if (port !== undefined) await run(`listening at UDP port ${port}`, [...set, "listen-port", String(port)]);
+    if (port !== undefined)
+      await run([...set, "listen-port", String(port)]).catch((error: unknown) => {
+        throw new Error(`listening at UDP port ${port} failed: ${errorText(error)}`, { cause: error });
+      });
     for (let first = 0; first < clauses.length; first += peersPerCall)
-      await run("wg", [...set, ...clauses.slice(first, first + peersPerCall).flat()]);
+      await run([...set, ...clauses.slice(first, first + peersPerCall).flat()]);
   }
 
   async setRoutes(routes: readonly TunnelRoute[]): Promise<void> {
@@ -91,11 +93,11 @@ export class WireguardKernel implements TunnelKernel {
     if (link?.flags.includes("UP") === false) await tunnelInterface.bringUp(engine);
     tunnelInterface.emptyLog();
     const { command, name } = tunnelInterface.control(engine);
-    return parseDump(await run("wg", [...command, "show", name, "dump"]), Date.now());
+    return parseDump(await run([...command, "show", name, "dump"]), Date.now());
   }
 
   #ip(words: readonly string[], input?: string): Promise<string> {
-    return run("ip", ["ip", "-netns", this.#namespace, ...words], input);
+    return run(["ip", "-netns", this.#namespace, ...words], input);
   }
 }
 
@@ -118,13 +120,6 @@ function parseDump(dump: string, now: number): DeviceState {
   return { publicKey, port: Number(port), peers: new Map(peers.map(parsePeer)) };
 }
 
-/** Unlike `runTool` it takes input, and the output of thousands of peers. An error never has the output, where a private key may be. */
-async function run(subject: string, [program = "", ...words]: readonly string[], input = ""): Promise<string> {
-  const options = { env: toolEnvironment(), timeout: 20_000, killSignal: "SIGKILL", maxBuffer: 2 ** 26 } as const;
-  const { error, stdout, stderr } = await runToEnd(program, words, options, (stdin) =>
-    stdin.on("error", () => undefined).end(input),
-  );
-  if (error === null) return stdout;
-  if (error.code === "ENOENT") throw new Error(`${program} is not installed`);
-  throw new Error(`${subject} failed: ${error.killed ? "it took too long" : lastWords(stderr)}`);
-}
+/** A listing of thousands of peers is large. An error never has the output, where a private key may be. */
+const run = ([program = "", ...words]: readonly string[], input = ""): Promise<string> =>
+  runTool(program, words, { timeout: 20_000, maxBuffer: 2 ** 26, input });

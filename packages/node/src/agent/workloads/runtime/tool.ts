@@ -17,6 +17,8 @@ interface ToolOptions {
   readonly cwd?: string;
   readonly signal?: AbortSignal;
   readonly timeout?: number;
+  /** The most bytes of output. Default: 1 MiB. */
+  readonly maxBuffer?: number;
   /** For its standard input. */
   readonly input?: string;
 }
