@@ -21,6 +21,7 @@ export const certificatesFile = "certificates.json";
 export const passwordsFile = "passwords.json";
 export const tunnelKeysFile = "network/keys.json";
 export const tunnelPeersFile = "network/peers.json";
+export const settledViewFile = "settled-view.json";
 
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */
 const selectionFile = "releases/selected.json";
@@ -28,6 +29,19 @@ const format = 1;
 /** Of an observer's identity. A release that does not know observers refuses it, where it would otherwise manage the host. */
 const observerFormat = 2;
 const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
+/** What an agent has learned or made for one cluster, and must not take into another. */
+const clusterFiles = [
+  files.view,
+  settledViewFile,
+  endpointsFile,
+  addressesFile,
+  nodeAddressesFile,
+  certificatesFile,
+  passwordsFile,
+  machineFile,
+  tunnelKeysFile,
+  tunnelPeersFile,
+];
 
 export class AgentFolder {
   readonly path: string;
@@ -78,18 +92,7 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [
-      files.view,
-      endpointsFile,
-      addressesFile,
-      nodeAddressesFile,
-      certificatesFile,
-      passwordsFile,
-      machineFile,
-      tunnelKeysFile,
-      tunnelPeersFile,
-    ])
-      await rm(join(this.path, file), { force: true });
+    for (const file of clusterFiles) await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
   }
@@ -97,19 +100,8 @@ export class AgentFolder {
   /** Deletes what belongs to the cluster. The identity is deleted last, so that a new identity never meets the old key or view. */
   async clear(): Promise<void> {
     await this.reserve.remove();
-    const ofCluster = [
-      files.view,
-      endpointsFile,
-      addressesFile,
-      nodeAddressesFile,
-      certificatesFile,
-      passwordsFile,
-      machineFile,
-      tunnelKeysFile,
-      tunnelPeersFile,
-      selectionFile,
-    ];
-    for (const file of [...ofCluster, files.key, files.identity]) await rm(join(this.path, file), { force: true });
+    for (const file of [...clusterFiles, selectionFile, files.key, files.identity])
+      await rm(join(this.path, file), { force: true });
   }
 
   async #key(): Promise<string | null> {

@@ -43,6 +43,7 @@ import { WritingSessions } from "./storage/volumes/sessions.ts";
 import { lostPromotions, notedPromotions } from "./storage/drivers/promotion-note.ts";
 import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
+import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
 import { fillCommand } from "./workloads/runtime/references.ts";
 import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
 import { logName } from "./workloads/runtime/shim.ts";
@@ -106,6 +107,7 @@ export class NodeWork implements Work {
     await work.#deadman.open(stored.leaseUntil);
     for (const { id, ports } of work.#supervisor.tasks) for (const port of Object.values(ports)) await work.ports.claim(id, port);
     await work.ports.open();
+    await work.network.restore();
     await work.names.open();
     await work.privatePorts.open();
     const filters = [
@@ -131,7 +133,8 @@ export class NodeWork implements Work {
     this.#options = options;
     this.#store = store;
     this.runtimes = runtimes;
-    this.network = new LazyNetwork({ ...options, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
+    const hasInterfaces = (): boolean => this.#supervisor.tasks.some(hasOwnInterface);
+    this.network = new LazyNetwork({ ...options, hasInterfaces, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
     const ofNode = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
     this.#links = new LazyLinks({ ...ofNode, network: this.network });
     this.#replicator = new LazyReplicator({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });

@@ -15,12 +15,14 @@ import {
   type NetworkSettings,
 } from "@aether/core/internal/network/protocol/view-key";
 import { ownNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
+import { hostInterface } from "../host-interface.ts";
 import type { NodeWorkOptions } from "../node-work-options.ts";
 import type { Orders, View } from "../ports.ts";
 import type { LocatedTask } from "../workloads/resources/health-check.ts";
 import type { Task } from "../workloads/runtime/runtime.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { HostEnvironment, Tunnels } from "./ports.ts";
+import { SettledView, type SettledViewOptions } from "./settled-view.ts";
 import { atOwnAddress } from "../workloads/runtime/own-interface.ts";
 
 /** `onChange`: the receipt may have changed, or the state of a path. */
@@ -29,37 +31,52 @@ export type OpenNetwork = (
   onChange: () => void,
 ) => Promise<{ readonly network: NodeNetwork; readonly tunnels: Tunnels }>;
 
-type Options = Pick<NodeWorkOptions, "node" | "address" | "log" | "onChange"> & {
+interface Options extends SettledViewOptions, Pick<NodeWorkOptions, "node" | "address" | "onChange"> {
   /** Whether the node has the task of this placement. */
   readonly hasTask: (placement: string) => boolean;
-};
+  /** Whether any task has an interface of its own. */
+  readonly hasInterfaces: () => boolean;
+}
 
 export class LazyNetwork {
   /** The network's module sets it, because the tunnels need the agent's session. */
   open: OpenNetwork | undefined;
+  /** Removes what this or an earlier agent has made. The network's module sets it too. */
+  clear: (() => Promise<void>) | undefined;
   /** Undefined while the network is off. */
   settings: NetworkSettings | undefined;
   tunnels: Tunnels | undefined;
   readonly #options: Options;
   readonly #pathListeners: (() => void)[] = [];
+  readonly #settled: SettledView;
   #given: Partial<HostEnvironment> = {};
   #view: Pick<View, "epoch" | "things"> | undefined;
   #network: NodeNetwork | undefined;
   #loading: Promise<void> | undefined;
+  #removal: Promise<void> = Promise.resolve();
   #isOnLoopback = false;
+  #isOff = false;
+  #isRemoved = false;
 
   constructor(options: Options) {
     this.#options = options;
+    this.#settled = new SettledView(options);
   }
 
-  /** After a recovery the log may lack addresses that are in use, so a router that exists is left alone until the view is settled. */
-  obey({ view, settled }: Orders): void {
-    if (!settled && this.#network?.plan !== undefined) return;
+  /** Call it before the first `obey`. */
+  restore = (): Promise<void> => this.#settled.load();
+
+  obey(orders: Orders): void {
+    const view = this.#settled.choose(orders);
+    if (view === this.#view) return;
     this.#view = view;
     this.settings = portPolicyInView.entries(view)[0]?.[1].network;
-    if (this.settings === undefined) return;
-    if (this.#network === undefined) void this.#load();
-    else void this.#network.obey(view);
+    // A view that the agent could not read in full may only seem to have no network.
+    this.#isOff = this.settings === undefined && orders.settled && view.refused.length === 0;
+    if (this.settings === undefined) return this.#removeIfOff();
+    this.#isRemoved = false;
+    if (this.#loading === undefined) void this.#load();
+    else void this.#network?.obey(view);
   }
 
   /** Whether the node's tasks get addresses. False while the network is off, and on a node that has no router. */
@@ -126,6 +143,8 @@ export class LazyNetwork {
 
   /** Call it every few seconds. */
   async check(): Promise<void> {
+    this.#removeIfOff();
+    await this.#removal;
     if (this.settings !== undefined) await this.#load();
     for (const placement of this.#network?.placements ?? []) if (!this.#options.hasTask(placement)) await this.detach(placement);
     await this.#network?.check();
@@ -140,8 +159,30 @@ export class LazyNetwork {
   }
 
   async close(): Promise<void> {
-    await this.#loading;
+    this.#isOff = false;
+    await Promise.all([this.#loading, this.#removal, this.#settled.close()]);
     await this.#network?.close();
+  }
+
+  /** The cluster refuses the mode off while an instance has an interface, but one that it has given up may still be stopping here. */
+  #removeIfOff(): void {
+    if (!this.#isOff || this.#isRemoved || this.clear === undefined || this.#options.hasInterfaces()) return;
+    this.#isRemoved = true;
+    this.#removal = Promise.all([this.#removal, this.#loading])
+      .then(() => this.#remove())
+      .catch((error: unknown) => {
+        this.#isRemoved = false;
+        this.#options.log.warn("network-not-removed", { why: errorText(error) });
+      });
+    this.#loading = undefined;
+  }
+
+  async #remove(): Promise<void> {
+    const network = this.#network;
+    this.#network = undefined;
+    this.tunnels = undefined;
+    await network?.close();
+    await this.clear?.();
   }
 
   #load(): Promise<void> {
@@ -153,6 +194,7 @@ export class LazyNetwork {
   }
 
   async #openNetwork(): Promise<void> {
+    await this.#removal;
     this.#isOnLoopback = isLoopback(await this.#options.address());
     if (this.#isOnLoopback || this.open === undefined) return this.#options.onChange();
     const onChange = (): void => {
@@ -168,6 +210,6 @@ export class LazyNetwork {
 
 /** The addresses on the router's link lie in the range, which is closed anyway. */
 function listHostAddresses(): readonly string[] {
-  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) => (name === "aether0" ? [] : addresses));
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) => (name === hostInterface ? [] : addresses));
   return all.filter(({ family }) => family === "IPv4").map(({ address }) => address);
 }

@@ -2,6 +2,7 @@
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import { hostInterface } from "../../host-interface.ts";
 import type { View } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import type { Directory } from "../dns/directory.ts";
@@ -25,8 +26,7 @@ export interface Served {
   readonly lasting: readonly RoutedAddress[];
 }
 
-/** The host's interface to the router. */
-const fromRouter = 'iifname "aether0"';
+const fromRouter = `iifname "${hostInterface}"`;
 
 export class PrivateAddresses {
   readonly #paths: PrivatePaths;

@@ -2,8 +2,8 @@
  * Opens the host's firewall for the tunnels' port and for the router, which has its own rules. An accept in one table cannot overrule
  * another's drop, so the entries go where the drops are: into iptables for ufw and Docker, and into firewalld.
  */
+import { hostInterface } from "../../host-interface.ts";
 import type { Programs } from "../programs.ts";
-import { hostInterface } from "../router/names.ts";
 
 const comment = "aether-network";
 const programs = ["iptables", "ip6tables"] as const;

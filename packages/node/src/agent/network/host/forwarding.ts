@@ -6,8 +6,8 @@
  * IPv6 is not touched, since a host that forwards it ignores router advertisements.
  */
 import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { hostInterface } from "../../host-interface.ts";
 import type { Programs } from "../programs.ts";
-import { hostInterface } from "../router/names.ts";
 
 /** Nothing that arrives on one of `from` was meant to be forwarded to one of `to`. An engine's new bridge is in neither, so it works at once. */
 export interface ForwardingGuard {

@@ -4,9 +4,9 @@
  */
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { proxyUids } from "../../delivery/ingress/network-ports.ts";
+import { hostInterface } from "../../host-interface.ts";
 import type { NetworkPlan } from "../ports.ts";
 import type { Programs } from "../programs.ts";
-import { hostInterface } from "../router/names.ts";
 
 /** Marks the routing rules, so that they are found without knowing the addresses. They come before the main table's, 32766. */
 const rulePriority = "112";

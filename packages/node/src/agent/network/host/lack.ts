@@ -1,8 +1,8 @@
 /** Why a host cannot have a router, with the remedy. */
 import { isInSubnet, parseSubnet } from "@aether/core/internal/kernel/ip";
+import { hostInterface } from "../../host-interface.ts";
 import { failureMessage } from "../../workloads/runtime/tool.ts";
 import type { Programs } from "../programs.ts";
-import { hostInterface } from "../router/names.ts";
 
 export async function findHostLack(host: Programs, range: string): Promise<string | null> {
   if (process.getuid?.() !== 0) return "its agent does not run as root";

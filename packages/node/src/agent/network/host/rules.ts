@@ -8,8 +8,8 @@ import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks
 import { reachableGroups } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
 import { proxyUids } from "../../delivery/ingress/network-ports.ts";
+import { hostInterface } from "../../host-interface.ts";
 import type { NetworkPlan, PlannedInstance, HostEnvironment, TargetPort, TaskIdentity } from "../ports.ts";
-import { hostInterface } from "../router/names.ts";
 import {
   digestOf,
   elementsOf,

@@ -3,8 +3,7 @@ import { basename } from "node:path";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { digestOf } from "../rule-text.ts";
 
-/** The two ends of the link between the host and its router. */
-export const hostInterface = "aether0";
+/** The router's end of the link to its host. */
 export const uplinkInterface = "uplink";
 
 export const networkFolder = (dataDir: string): ProxyFolder => new ProxyFolder(dataDir, "network");

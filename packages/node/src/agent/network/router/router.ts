@@ -3,9 +3,10 @@
  * so it outlasts the agent, and the host's firewall neither sees nor flushes it.
  */
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { hostInterface } from "../../host-interface.ts";
 import type { NetworkPlan, HostEnvironment } from "../ports.ts";
 import type { Programs } from "../programs.ts";
-import { hostInterface, instanceInterface, taskNamespace, uplinkInterface } from "./names.ts";
+import { instanceInterface, taskNamespace, uplinkInterface } from "./names.ts";
 import { buildTable, renderChange, type RouterTable } from "./table.ts";
 
 /** `ofPid`: the veth goes into the namespace of this process. `name`: of a tap on the host. */

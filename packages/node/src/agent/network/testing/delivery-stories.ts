@@ -68,7 +68,13 @@ async function startAgent() {
     writeDurably: async (path, content) => writeFileSync(path, content),
     takeLock: () => Promise.reject(new Error("unused")),
   });
-  const network = new LazyNetwork({ ...common, address: async () => "192.0.2.1", hasTask: () => true });
+  const network = new LazyNetwork({
+    ...common,
+    folder,
+    address: async () => "192.0.2.1",
+    hasTask: () => true,
+    hasInterfaces: () => true,
+  });
   const report = () => ({ engine: "kernel", keys, rotated: 0, endpoints: [], isBehindNat: false, brokenPaths: [] });
   const tunnels = {
     apply: async () => undefined,

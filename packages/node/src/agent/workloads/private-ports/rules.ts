@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import type { NetworkMode } from "@aether/core/internal/network/protocol/view-key";
 import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";
+import { hostInterface } from "../../host-interface.ts";
 
 export interface Port {
   readonly protocol: "tcp" | "udp";
@@ -88,7 +89,7 @@ function preroutingRules(tenants: readonly TenantAccess[]): readonly string[] {
 function fromNodesRules(mode: NetworkMode | undefined): readonly string[] {
   const state = mode === "enforcing" ? "ct state established " : "";
   return [
-    ...(mode === undefined ? [] : ['iifname "aether0" accept']),
+    ...(mode === undefined ? [] : [`iifname "${hostInterface}" accept`]),
     ...families.flatMap(({ match, version }) => [
       `${state}${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
       `${match} saddr @allowed${version} accept`,

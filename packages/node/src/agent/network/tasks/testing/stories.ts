@@ -41,6 +41,8 @@ const network = new LazyNetwork({
   log: { info: () => undefined, warn: (...words) => assert.fail(JSON.stringify(words)) },
   onChange: () => undefined,
   hasTask: () => true,
+  hasInterfaces: () => true,
+  folder: { read: () => Promise.resolve(null), save: () => Promise.resolve() },
 });
 network.open = (environment, onChange) => {
   const report = { engine: "kernel", keys, rotated: 0, endpoints: [], isBehindNat: false, brokenPaths: [] };
