@@ -11,9 +11,13 @@ import { counted, sizeText } from "../text/words.ts";
 import { Address } from "./applications.tsx";
 import { Bar, Card, Empty, Loaded, Status, ThingLink, Time } from "./basics.tsx";
 import { Table } from "./table.tsx";
+import { describeLimits, type Sized } from "@aether/core/internal/workloads/spec/limits";
 
 export const resourcesText = ({ cpuMillis, memoryBytes }: typeof Resources.Type): string =>
   `${cpuMillis / 1_000} CPU, ${sizeText(memoryBytes)}`;
+
+export const needsText = (template: Sized): string =>
+  [resourcesText(template.resources), ...describeLimits(template, sizeText)].join(", ");
 
 /** A tenant's people have no page of a node. */
 export const NodeLink = ({ name }: { readonly name: string }) =>

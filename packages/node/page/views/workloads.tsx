@@ -13,7 +13,7 @@ import { RunNow } from "../parts/application/jobs.tsx";
 import { Address, ApplicationLink } from "../parts/applications.tsx";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
-import { Auction, Instances, resourcesText } from "../parts/instances.tsx";
+import { Auction, Instances, needsText } from "../parts/instances.tsx";
 import { Output } from "../parts/output.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { Filters, matching, Search, Table } from "../parts/table.tsx";
@@ -185,7 +185,7 @@ const Summary = ({ workload }: { readonly workload: WorkloadShown }) => (
         Application: workload.application && <ApplicationLink name={workload.application} />,
         Kind: `${workload.kind} ${workload.type}`,
         Ready: `${workload.ready} of ${workload.desired}`,
-        "Each needs": resourcesText(workload.spec.template.resources),
+        "Each needs": needsText(workload.spec.template),
         Revision: workload.revision,
         Tenant: workload.tenant,
         Owner: workload.owner,

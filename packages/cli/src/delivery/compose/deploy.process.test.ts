@@ -87,6 +87,23 @@ it(
   },
 );
 
+it(
+  "a project with Docker's socket is refused, and the command in the refusal lets it be deployed",
+  { timeout: 200_000 },
+  async () => {
+    const image = `registry.test/agent@sha256:${"0".repeat(64)}`;
+    const service = `{ image: "${image}", volumes: ["/var/run/docker.sock:/var/run/docker.sock"] }`;
+    const file = join(projectWith({ "compose.yaml": `name: monitor\nservices:\n  watcher: ${service}\n` }), "compose.yaml");
+    const { stderr } = await operator.run("deploy", file, "--detach");
+    expect(stderr).toContain("aether app access grant monitor --engine-socket");
+    await aether(0, "app", "access", "grant", "monitor", "--engine-socket");
+    await aether(0, "deploy", file, "--detach");
+    expect(await aether(0, "app", "show", "monitor")).toContain("engine-socket");
+    await aether(0, "app", "access", "revoke", "monitor", "--yes");
+    expect(await operator.json("app", "access", "list")).toEqual({ grants: [] });
+  },
+);
+
 it("Ctrl-C while an image is saved leaves no archive behind", { timeout: 200_000 }, async () => {
   const folder = projectWith({ "compose.yaml": "services: { slow: { build: . } }", Dockerfile: "" });
   const engine = join(operator.folder, "slow-engine");

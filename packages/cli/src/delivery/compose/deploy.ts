@@ -2,7 +2,7 @@
 import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

@@ -21,7 +21,7 @@ export const scalingKeys = {
     number(fields.cpu, "0.05 to 0.9; 0.7 is 70%"),
     "0.5",
     "`0.7`",
-    "Target: the share of its `cpu` that an instance uses.",
+    "Target: the share of its `cpu`, or `cpu_limit`, that an instance uses.",
   ),
   queue: key(
     number(fields.queue.members[0], "0.1 to 100000"),

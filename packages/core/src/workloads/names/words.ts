@@ -47,7 +47,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",
     "workload (?:snapshot [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|auction)[a-z]+)",
   ].join("|"),
-  app: "ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment)[a-z]+|deploy (?:status|promote|rollback|resume|pause|complete)",
+  app: "ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment|access)[a-z]+|deploy (?:status|promote|rollback|resume|pause|complete)",
   volume: "site replicate|volume (?:job cancel|backup [a-z]+|(?!create|list|job|backup)[a-z]+)",
 };
 

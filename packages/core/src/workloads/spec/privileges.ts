@@ -26,4 +26,4 @@ export const hasContainerNetwork = ({ kind, container }: Pick<Template, "kind" |
   kind === "container" && container?.hostNetwork !== true;
 
 export const grantCommand = (application: string, access: readonly HostAccess[]): string =>
-  `aether app access grant ${application} ${access.map((kind) => `--${kind}`).join(" ")}`;
+  [`aether app access grant ${application}`, ...access.map((kind) => `--${kind}`)].join(" ");

@@ -69,8 +69,10 @@ export const explainLeftover = (prefix: string, key: string) => byKey.get(`${pre
 
 /** For suggestions. */
 export const serviceKeys = [
-  ..."image build command entrypoint environment env_file volumes depends_on networks secrets configs deploy working_dir container_name privileged mem_reservation".split(
+  ..."image build command entrypoint environment env_file volumes depends_on networks secrets configs deploy working_dir container_name".split(
     " ",
   ),
+  "privileged",
+  "mem_reservation",
   ...[...byKey.keys()].flatMap((key) => /^service\.(.*)/.exec(key)?.[1] ?? []),
 ];
