@@ -11,6 +11,7 @@ import { thisComputer } from "./computer.ts";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
 import type { StoredVolume } from "./convert/stored-volumes.ts";
 import type { Note } from "./convert/conversion.ts";
+import { withoutLabelProxies } from "./convert/labels/routes.ts";
 import type { Computer } from "./read/computer.ts";
 import { readProject, readVariables, type Project } from "./read/project.ts";
 import { ComposeFault } from "./read/tree.ts";
@@ -38,7 +39,8 @@ export function importProject(
     const named = resolve(homePath(call.args["file"] ?? "."));
     const { files, unread } = findFiles(named, paths("override"), paths("variables"), computer);
     const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
-    const project = readProject({ files, envFiles: paths("variables"), profiles: call.texts("profile") }, computer);
+    const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
+    const project = withoutLabelProxies(readProject(request, computer));
     const converted = convertProject(project, computer, dirname(path), choices.name, stored);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);

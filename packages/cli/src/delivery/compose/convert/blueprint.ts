@@ -10,6 +10,7 @@ import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take,
 import { Dependencies } from "./dependencies.ts";
 import { convertEnvironment } from "./environment.ts";
 import { recogniseImage } from "./known-images.ts";
+import { addLabelledRoutes } from "./labels/routes.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
 import { listSecrets, noteClearPasswords } from "./passwords.ts";
 import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
@@ -166,7 +167,7 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
       `${mode.place.key} cannot be carried over`,
       'give it a workload file, with type = "daemon" or "job"',
     );
-  const { ports, routes } = convertPorts(c, take, service, mentioned);
+  const { ports, routes } = addLabelledRoutes(c, take, service, convertPorts(c, take, service, mentioned));
   return {
     instances: instances && Number(instances),
     ports: unlessEmpty(hasHostNetwork(service) ? onHostPorts(ports) : ports),

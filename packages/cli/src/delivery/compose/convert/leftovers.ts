@@ -22,7 +22,7 @@ const refused: Readonly<Record<string, string>> = {
 const leftOut: Readonly<Record<string, string>> = {
   "service.hostname service.domainname": "others find it by its hostname, but it sees its instance's name",
   "service.labels service.label_file service.annotations deploy.labels":
-    "for a proxy's labels write x-aether: {routes: [{host: NAME}]}",
+    "only the hosts in Traefik's and Caddy's labels count; for another proxy write x-aether: {routes: [{host: NAME}]}",
   "service.logging service.attach": "read its output with: aether logs SERVICE",
   "service.tty service.stdin_open": "its input is empty; for a terminal: aether shell SERVICE",
   "service.init": "its command is process 1; put an init such as tini into the image",

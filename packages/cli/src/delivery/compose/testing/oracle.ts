@@ -13,7 +13,9 @@ export const hasOracle = existsSync(program);
 
 type Env = Readonly<Record<string, string>>;
 
-export function readByCompose({ files, envFiles, profiles }: Request, env: Env): unknown {
+export const readByCompose = (request: Request, env: Env): unknown => withoutDefaults(printConfig(request, env).services);
+
+export function printConfig({ files, envFiles, profiles }: Request, env: Env): { readonly services: unknown } {
   const flags = [
     ...files.map((file) => `--file=${file}`),
     ...envFiles.map((file) => `--env-file=${file}`),
@@ -22,7 +24,7 @@ export function readByCompose({ files, envFiles, profiles }: Request, env: Env):
   const options = { env: { HOME: homedir(), ...env }, encoding: "utf8", stdio: "pipe" } as const;
   // It writes each $ twice, so that its output can be read again.
   const printed = execFileSync(program, [...flags, "config", "--format=json"], options).replaceAll("$$", "$");
-  return withoutDefaults(JSON.parse(printed).services);
+  return JSON.parse(printed);
 }
 
 export function readByAether(request: Request, env: Env): unknown {

@@ -1,0 +1,102 @@
+import { parse } from "smol-toml";
+import { describe, expect, it } from "vitest";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { importProject } from "./load.ts";
+import { projectWith } from "./testing/folder.ts";
+
+function importing(labels: readonly string[], others: object = {}, keys: object = {}) {
+  const folder = projectWith({
+    "compose.yaml": JSON.stringify({ services: { web: { image: "web", labels, ...keys }, ...others } }),
+  });
+  const { text, notes } = importProject({ args: { file: folder }, texts: () => [] } as unknown as Invocation, {});
+  const services = parse(text)["services"] as { name: string; routes?: object[]; ports?: object[] }[];
+  return { ...services[0], names: services.map(({ name }) => name), told: notes.map(({ message }) => message).join("\n") };
+}
+
+const router = "traefik.http.routers.web";
+const site = [`${router}.rule=Host(\`shop.example.com\`)`, `${router}.tls.certresolver=le`];
+const secure = { host: "shop.example.com", path: "/", tls: "acme", redirect_https: true };
+
+describe("Traefik's labels", () => {
+  it("become a route to a private port, with a note", () => {
+    const { routes, ports, told } = importing([...site, "traefik.http.services.web.loadBalancer.server.port=3000"]);
+    expect(routes).toEqual([{ ...secure, to: "tcp-3000" }]);
+    expect(ports).toEqual([{ name: "tcp-3000", protocol: "tcp", to: 3_000, private: true }]);
+    expect(told).toContain("shop.example.com becomes a route to port 3000 of services.web");
+  });
+
+  it("have several hosts, a prefix that is stripped, and allowed addresses", () => {
+    const { routes } = importing(
+      [
+        `${router}.rule=(Host(\`a.example.com\`) || Host(\`b.example.com\`)) && PathPrefix(\`/api/\`)`,
+        `${router}.middlewares=strip@docker, office`,
+        "traefik.http.middlewares.strip.stripprefix.prefixes=/api",
+        "traefik.http.middlewares.office.ipallowlist.sourcerange=192.0.2.0/24",
+      ],
+      {},
+      { expose: [9_000, 8_080] },
+    );
+    const shared = { path: "/api", strip_prefix: true, allow: ["192.0.2.0/24"], to: "tcp-8080" };
+    expect(routes).toEqual(["a", "b"].map((name) => ({ host: `${name}.example.com`, ...shared })));
+  });
+
+  it("for HTTP and HTTPS are one route", () => {
+    const plain = "traefik.http.routers.plain.rule=Host(`shop.example.com`)";
+    expect(importing([...site, plain]).routes).toEqual([{ host: secure.host, path: "/", tls: "acme", to: "tcp-80" }]);
+    const redirect = ["traefik.http.routers.plain.middlewares=up", "traefik.http.middlewares.up.redirectscheme.scheme=https"];
+    expect(importing([...site, plain, ...redirect]).routes).toEqual([{ ...secure, to: "tcp-80" }]);
+  });
+
+  const admin = "traefik.http.routers.admin";
+  it.each([
+    [[`${admin}.rule=PathPrefix(\`/admin\`)`, `${admin}.middlewares=login@file`], `${admin}.middlewares`],
+    [[`${router}.middlewares=login`, "traefik.http.middlewares.login.basicauth.users=ann:x"], `${router}.middlewares`],
+    [[`${admin}.rule=Host(\`a.example.com\`) && ClientIP(\`10.0.0.0/8\`)`], `${admin}.rule`],
+    [[`${admin}.rule=Host(\`a.example.com\`) && !PathPrefix(\`/admin\`)`], `${admin}.rule`],
+    [[`${router}.entrypoints=vpn`], `${router}.entrypoints`],
+    [[`${router}.tls.options=clients@file`], `${router}.tls.options`],
+  ])("open nothing that Traefik would guard: %j", (labels, obstacle) => {
+    const { routes, told } = importing([...site, ...labels]);
+    expect(routes).toBeUndefined();
+    expect(told).toContain(`gets no route, because none can do what ${obstacle} asks`);
+  });
+
+  it("give way to traefik.enable=false, and to routes below x-aether", () => {
+    expect(importing([...site, "traefik.enable=false"]).routes).toBeUndefined();
+    const own = { expose: [80], "x-aether": { routes: [{ host: "own.test" }] } };
+    expect(importing(site, {}, own).routes).toEqual([{ host: "own.test" }]);
+  });
+
+  it("are served by the entrances, in place of the project's Traefik", () => {
+    const proxy = {
+      image: "traefik:v3",
+      ports: ["80:80", "443:443"],
+      volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"],
+      labels: ["traefik.http.middlewares.zip.compress=true"],
+    };
+    const { names, routes, told } = importing([...site, `${router}.middlewares=zip`], { proxy }, { depends_on: ["proxy"] });
+    expect([names, routes]).toEqual([["web"], [{ ...secure, to: "tcp-80" }]]);
+    expect(told).toContain("proxy is left out: the entrances serve");
+    expect(told).not.toContain("profile");
+  });
+});
+
+describe("the labels of caddy-docker-proxy", () => {
+  it("become routes, with TLS as Caddy has it", () => {
+    const labels = [
+      "caddy_1=shop.example.com, http://plain.example.com shop.localhost",
+      "caddy_1.reverse_proxy={{upstreams 8080}}",
+    ];
+    expect(importing([...labels, "caddy_1.encode=gzip"]).routes).toEqual([
+      { ...secure, to: "tcp-8080" },
+      { host: "plain.example.com", path: "/", to: "tcp-8080" },
+      { ...secure, host: "shop.localhost", tls: "cluster", to: "tcp-8080" },
+    ]);
+  });
+
+  it("open nothing behind a login", () => {
+    const { routes, told } = importing(["caddy=shop.example.com", "caddy.reverse_proxy={{upstreams}}", "caddy.basic_auth.ann=x"]);
+    expect(routes).toBeUndefined();
+    expect(told).toContain("caddy.basic_auth.ann");
+  });
+});
