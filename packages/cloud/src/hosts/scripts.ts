@@ -48,8 +48,13 @@ export const stopMemberAgent = `if [ -e ${agentUnitFile} ]; then
 fi`;
 export const startMemberAgent = `[ ! -e ${agentUnitFile} ] || systemctl start aetherd-agent.service`;
 
+/** Follows the stop. It may fail, since a bundle of 0.6.0 lacks the option. */
+const removeWorkloads = (folder: string): string =>
+  `[ ! -d ${folder}/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir ${folder} --remove-workloads || true`;
+
 /** The unit goes last: a removal that was cut short finds it and goes on. */
 const removeMemberAgent = `${stopMemberAgent}
+${removeWorkloads(agentFolder)}
 if [ -e ${agentUnitFile} ]; then
   systemctl disable --quiet --no-reload aetherd-agent.service 2>/dev/null || true
   systemctl reset-failed aetherd-agent.service 2>/dev/null || true
@@ -66,6 +71,7 @@ set -eu
 PATH="$PATH:/usr/sbin:/sbin"
 systemctl stop aetherd.service 2>/dev/null || ! systemctl is-active --quiet aetherd.service
 ${stopWorkloads}
+${removeWorkloads("/var/lib/aether")}
 ${removeMemberAgent}
 systemctl disable --quiet --no-reload aetherd.service 2>/dev/null || true
 systemctl reset-failed aetherd.service 2>/dev/null || true

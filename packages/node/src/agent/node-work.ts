@@ -105,7 +105,7 @@ export class NodeWork implements Work {
     const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
     const work = new NodeWork(o, store, runtimes, stored);
     await work.#deadman.open(stored.leaseUntil);
-    for (const { id, ports } of work.#supervisor.tasks) for (const port of Object.values(ports)) await work.ports.claim(id, port);
+    for (const task of work.#supervisor.tasks) await work.ports.adopt(task);
     await work.ports.open();
     await work.network.restore();
     await work.names.open();

@@ -45,6 +45,7 @@ Options:
   --data-dir DIR      default: STATE_DIRECTORY, else ${systemFolder}
   --member DIR        be the agent of the member whose state folder this is
   --stop-workloads    stop the workloads of a stopped agent, and exit
+  --remove-workloads  also remove them, with their images, networks and rules
 
 Environment:
   AETHER_JOIN         members, as HOST:PORT with commas between them
@@ -96,9 +97,10 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
     else {
       const { path, member } = parseOptions(args, env);
       const folder = agentFolder(path);
-      if (!args.includes("--stop-workloads")) return await runSelected(folder, env, member);
+      const isRemoval = args.includes("--remove-workloads");
+      if (!isRemoval && !args.includes("--stop-workloads")) return await runSelected(folder, env, member);
       await access(folder.path);
-      if (!(await isObserver(folder))) await folder.locked(() => endWork(folder, "halt"));
+      if (!(await isObserver(folder))) await folder.locked(() => endWork(folder, isRemoval ? "remove" : "halt"));
     }
     return exitCodes.done;
   } catch (error) {
@@ -230,7 +232,12 @@ function parseOptions(args: readonly string[], env: NodeJS.ProcessEnv): { path: 
   try {
     const { values } = parseArgs({
       args: [...args],
-      options: { "data-dir": { type: "string" }, member: { type: "string" }, "stop-workloads": { type: "boolean" } },
+      options: {
+        "data-dir": { type: "string" },
+        member: { type: "string" },
+        "stop-workloads": { type: "boolean" },
+        "remove-workloads": { type: "boolean" },
+      },
     });
     const path = values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
     if (path !== "") return { path, member: given(values.member) };
@@ -239,7 +246,7 @@ function parseOptions(args: readonly string[], env: NodeJS.ProcessEnv): { path: 
   }
   throw new AgentFault(
     "configuration",
-    "the only options are --data-dir DIR, --member DIR and --stop-workloads",
+    "the only options are --data-dir DIR, --member DIR, --stop-workloads and --remove-workloads",
     "see aetherd agent --help",
   );
 }

@@ -1,4 +1,5 @@
 import { explainAccess } from "@aether/core/internal/network/address/explain";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
@@ -142,4 +143,39 @@ describe("an application", () => {
     expect(regroupings).toHaveLength(1);
     expect(bench.groups("db-r1")).toContain("application:/store");
   });
+});
+
+describe("networks of an application", () => {
+  const image = `image = "registry.example.org/app@sha256:${"1".repeat(64)}"`;
+  const on = (name: string, networks: string): string =>
+    `[[services]]\nname = "${name}"\n${image}\ncpu = 0.1\npeer_group = "shop"\nnetworks = ${networks}\n`;
+  const blueprint = `name = "shop"\n${on("proxy", '["default"]')}${on("web", '["default", "back"]')}${on("db", '["back"]')}`;
+
+  it("let only those reach each other that share one", async () => {
+    const bench = await withTenants(new Site());
+    await bench.market.deploy(blueprint);
+    await bench.market.pass();
+    expect([verdict(bench, "proxy-r1", "web-r1", 80), verdict(bench, "web-r1", "db-r1", 5432)]).toEqual(["allowed", "allowed"]);
+    expect(verdict(bench, "proxy-r1", "db-r1", 5432)).toBe('proxy: networks = ["default", "back"]');
+    expect(verdict(bench, "db-r1", "proxy-r1", 80)).toBe('db: networks = ["back", "default"]');
+  });
+
+  it("are said not to separate until the network enforces", async () => {
+    const bench = await new NetworkBench(new Site()).start({ mode: "counting" });
+    expect(JSON.stringify(await bench.market.deploy(blueprint))).toContain("networks do not separate services");
+  });
+});
+
+it("a range of ports keeps another workload's fixed port from its node, but not its own next revision", async () => {
+  const { market } = await withTenants(new Market("a"));
+  const container = { kind: "container", command: [], image: { reference: `a.test/b@sha256:${"1".repeat(64)}` } } as const;
+  const run = (name: string, host: number, more: object = {}) =>
+    market.run(name, {}, { ...container, ports: [{ name: "media", protocol: "udp", host, ...more }] });
+  const held = () => [...market.world.all(placements)].flatMap(({ row }) => (row.ended === null ? (row.ports ?? []) : []));
+  await run("turn", 10_000, { through: 20_000 });
+  await run("inside", 15_000);
+  await run("outside", 20_001);
+  expect(held().toSorted()).toEqual(["10000-20000/udp", "20001/udp"]);
+  await run("turn", 10_000, { through: 19_000 });
+  expect(market.events("SuccessorChosen")).toMatchObject([{ node: "a", ports: ["10000-19000/udp"] }]);
 });

@@ -11,7 +11,10 @@ async function deployAt(featureLevel: number) {
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
   const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [] })}\n`);
-  const api = { call: async () => ({ featureLevel }), bytes: async () => [noVolumes] } as unknown as Api;
+  const api = {
+    call: async () => ({ featureLevel, ...(featureLevel >= 7 && { isNetworkEnforced: true }) }),
+    bytes: async () => [noVolumes],
+  } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {});
   // The command asks once for its dry run, and once for the deployment.
   await blueprint.forCluster(api);
@@ -26,7 +29,7 @@ it("a database that Compose does not publish is deployed with a private port", a
 it("a cluster of 0.6.0 takes the file as before, and the command says once that the port is open", async () => {
   const { ports, warnings } = await deployAt(6);
   expect(ports).toEqual([{ name: "tcp-5432", protocol: "tcp", to: 5432 }]);
-  expect(warnings).toEqual([expect.stringContaining("stay OPEN")]);
+  expect(warnings.filter((warning) => warning.includes("stay OPEN"))).toHaveLength(1);
 });
 
 it("a project under another name is a preview, with secrets and a peer group of its own", () => {

@@ -8,6 +8,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
+import { readClusterNetwork, usualNetwork } from "./cluster-network.ts";
 import { findingText, importProject, type Imported } from "./load.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
@@ -23,7 +24,7 @@ export interface ComposeBlueprint extends Blueprint {
 }
 
 export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
-  const imported = importProject(call, shell.env, choices);
+  const imported = importProject(call, shell.env, choices, undefined, [], usualNetwork);
   const complete = completeBlueprint(imported);
   const withStoredVolumes = async (api: Api): Promise<Blueprint> => {
     const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
@@ -31,8 +32,8 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
     );
     const volumes = hasVolumes ? (await allItems(api, volumesRoute, {})).items : [];
     const stored = listStoredVolumes(complete.name, volumes, complete.renames);
-    if (stored.length === 0) return complete;
-    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, stored));
+    const network = await readClusterNetwork(api, complete);
+    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, stored, network));
     warn(
       shell,
       again.warnings.filter((warning) => !complete.warnings.includes(warning)),

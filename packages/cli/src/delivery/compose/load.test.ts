@@ -80,6 +80,7 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
       readOnlyRoot: true,
       requireVolumes: true,
       peerGroup: "shop",
+      networks: ["default"],
       sysctls: { "net.a.b": "1" },
       devices: [{ source: "/dev/a", path: "/dev/b", readOnly: true }],
       tmpfs: [
@@ -188,7 +189,7 @@ describe("services", () => {
     const after = importing(`${web("expose: [80]\ndepends_on: [db]")}  db: { image: postgres }
   cache: { image: redis, container_name: memo, links: ["db:sql"] }`).templates;
     expect([after["web"], after["db"]]).toEqual([before["web"], before["db"]]);
-    expect(after["cache"]?.container).toEqual({ peerGroup: "shop", peerNames: ["memo"] });
+    expect(after["cache"]?.container).toEqual({ peerGroup: "shop", peerNames: ["memo"], networks: ["default"] });
   });
 
   it("get port 80 from the entrances, and keep private what Compose does not publish or binds to loopback", () => {

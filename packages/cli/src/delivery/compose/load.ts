@@ -10,7 +10,7 @@ import { fileEnvironment } from "../../workloads/workload/file.ts";
 import { thisComputer } from "./computer.ts";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
 import type { StoredVolume } from "./convert/stored-volumes.ts";
-import type { Note } from "./convert/conversion.ts";
+import type { ClusterNetwork, Note } from "./convert/conversion.ts";
 import { withoutLabelProxies } from "./convert/labels/routes.ts";
 import type { Computer } from "./read/computer.ts";
 import { readProject, readVariables, type Project } from "./read/project.ts";
@@ -32,6 +32,7 @@ export function importProject(
   choices: Choices = {},
   to?: string,
   stored: readonly StoredVolume[] = [],
+  network?: ClusterNetwork,
 ): Imported {
   const computer = thisComputer(env);
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
@@ -41,7 +42,7 @@ export function importProject(
     const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
     const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
     const project = withoutLabelProxies(readProject(request, computer));
-    const converted = convertProject(project, computer, dirname(path), choices.name, stored);
+    const converted = convertProject(project, computer, dirname(path), choices.name, stored, network);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);
     const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);

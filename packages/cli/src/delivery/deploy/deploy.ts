@@ -28,13 +28,14 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
-import { listFitWarnings } from "../../workloads/workload/fit-warnings.ts";
+import { listFitWarnings, listWaiting } from "../../workloads/workload/fit-warnings.ts";
 import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
 import { followToConclusion } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
+import { refuseTakenPorts } from "./taken-ports.ts";
 import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
@@ -62,6 +63,7 @@ export const run: Run = async (call, shell) => {
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
     const request = { ...unanswered, ...answered };
+    if ("forCluster" in blueprint) await requireFreePorts(connection, name, request, planned);
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
@@ -182,4 +184,11 @@ async function withFitWarnings({ api }: Connection, name: string, request: Deplo
   const specs = [...spec.services.map(({ content }) => content.spec), ...(spec.jobs ?? []).map((job) => job.spec)];
   const unfit = await listFitWarnings(api, { kind: "application", name, spec }, specs);
   return { ...plan, warnings: [...plan.warnings, ...unfit] };
+}
+
+async function requireFreePorts({ api }: Connection, name: string, request: DeployRequest, plan: DeployPlan): Promise<void> {
+  const { replace: _replace, force: _force, dryRun: _dryRun, ...spec } = request;
+  const specs = [...spec.services.map(({ content }) => content.spec), ...(spec.jobs ?? []).map((job) => job.spec)];
+  if (specs.some(({ template }) => template.ports.some(({ host }) => host !== undefined)))
+    refuseTakenPorts(await listWaiting(api, { kind: "application", name, spec }, specs), plan);
 }

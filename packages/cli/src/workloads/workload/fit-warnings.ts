@@ -13,11 +13,15 @@ export async function listFitWarnings(
   object: DeclaredObject,
   specs: readonly WorkloadSpec[],
 ): Promise<readonly string[]> {
-  const uploads = [...new Set(specs.flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)))];
-  const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads } }));
   // Nothing is known of a node that has not answered, and a cluster without nodes has its own message.
   const isCertain = ({ reasons }: Fit["waiting"][number]): boolean => reasons.every((reason) => !/^(?:late|nodes):/.test(reason));
-  return plan?.fit.waiting.filter(isCertain).map(waitText) ?? [];
+  return (await listWaiting(api, object, specs)).filter(isCertain).map(waitText);
+}
+
+export async function listWaiting(api: Api, object: DeclaredObject, specs: readonly WorkloadSpec[]): Promise<Fit["waiting"]> {
+  const uploads = [...new Set(specs.flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)))];
+  const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads } }));
+  return plan?.fit.waiting ?? [];
 }
 
 export function waitText({ name, instances, placed, reasons, runningOn = 0 }: Fit["waiting"][number]): string {

@@ -53,3 +53,7 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
     return level >= networkFeatureLevel && asksForSomething ? policy : undefined;
   },
 };
+
+/** The nodes of a local cluster have their workloads on loopback, whatever the mode. */
+export const isNetworkEnforced = (world: World): boolean =>
+  networkSettingsOf(world)?.mode === "enforcing" && theCluster(world)?.row.provider !== "local";

@@ -6,6 +6,7 @@ import { consistency, Count, named, Written, writtenWith } from "../../kernel/ro
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RepairLogTime, ScaleCluster } from "./commands.ts";
 import { numberFault } from "../setting/number-fault.ts";
+import { isNetworkEnforced } from "./port-policy.ts";
 import { theCluster, featureLevelOf } from "./state.ts";
 
 const Members = Schema.Array(Count);
@@ -81,8 +82,18 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     tenants: "own",
     summary: "The cluster's feature level",
     description: "A member below 0.6.0 lacks this route, and ignores the fields of a request that it does not know.",
-    success: named("FeatureLevel", Schema.Struct({ featureLevel: Count })),
-    read: (world) => ({ featureLevel: featureLevelOf(world) }),
+    success: named(
+      "FeatureLevel",
+      Schema.Struct({
+        featureLevel: Count,
+        /** The private network gives containers their own addresses, and keeps them apart. From 0.7.0 on. */
+        isNetworkEnforced: Schema.optionalKey(Schema.Literal(true)),
+      }),
+    ),
+    read: (world) => ({
+      featureLevel: featureLevelOf(world),
+      ...(isNetworkEnforced(world) && { isNetworkEnforced: true as const }),
+    }),
   }),
   scale: route({
     method: "POST",

@@ -40,6 +40,7 @@ import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { forgottenLeftovers } from "./deployment-retention.ts";
 import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
+import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
@@ -114,6 +115,10 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     warnings: [
       ...new Set(command.services.flatMap(({ content }) => [...tlsWarnings(world, content), ...guardWarnings(world, content)])),
       ...passedDataWarnings(world, command),
+      ...networkWarnings(
+        world,
+        command.services.map(({ content }) => content.spec),
+      ),
       ...copy.warnings,
     ],
     ...copy.answer,

@@ -62,6 +62,8 @@ export const AddressFields = Schema.Struct({
   drainMs: Index,
   /** The containers of this group and tenant reach it without `uses`, also by these further names. */
   peers: Schema.optionalKey(Schema.Struct({ group: PeerGroup, names: listOf(HostName, 48) })),
+  /** The `networks` of its releases, if one has that key. It is then reached also before it is ready. Feature level 7. */
+  networks: Schema.optionalKey(listOf(PeerGroup, 24)),
   /** The other tenants that may use it. Feature level 7. */
   sharedWith: Schema.optionalKey(listOf(Name, 64)),
 });

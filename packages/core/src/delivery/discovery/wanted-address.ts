@@ -5,6 +5,7 @@ import { services, type Service } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { defaultDrain, wholeWeight } from "../routing/spec.ts";
+import { networksOf } from "../../workloads/spec/container-networks.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
 import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -73,6 +74,9 @@ function buildAddress(specs: readonly WorkloadSpec[], sides: AddressRow["sides"]
     hasContainers: specs.some(({ template }) => template.kind === "container"),
     drainMs,
     ...(group !== undefined && { peers: { group, names: [...new Set(containers.flatMap(({ peerNames = [] }) => peerNames))] } }),
+    ...(containers.some(({ networks }) => networks !== undefined) && {
+      networks: [...new Set(containers.flatMap(({ networks }) => networksOf(networks)))],
+    }),
   };
 }
 

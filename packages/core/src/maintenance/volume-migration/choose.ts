@@ -30,7 +30,7 @@ import { reservationIn, Ledger, sumAccount } from "../../workloads/scheduler/led
 import { listLeftBehind } from "../../workloads/scheduler/left-behind.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
-import { portKey } from "../../workloads/spec/needs.ts";
+import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import { roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { decideMigrate } from "../migration/choose.ts";
 import { operatorsOnly, tenantChoiceRefusal } from "../migration/tenants.ts";
@@ -205,13 +205,12 @@ function evaluateAnswer(world: World, { spec, plan, needs, reservation }: MoveLo
     return noBid("it has not yet deleted an earlier copy");
   // The instance will follow its volumes, so another node must have its fixed ports free.
   const ledger = new Ledger(world);
-  const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);
-  const takenPort = ports.find(({ host, protocol }) => host && ledger.isPortTaken(node, portKey(host, protocol)));
-  if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.host}`);
+  const ownPorts = node === plan.from ? [] : fixedPortKeys(plan.spec?.template.ports ?? []);
+  const takenPort = ownPorts.find((port) => ledger.isPortTaken(node, port));
+  if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.split("/")[0]}`);
   const groupPorts = node === plan.from ? [] : portsOfGroup(groupOfVolume(world, spec.request.volume));
   const takenGroupPort = groupPorts.find((port) => ledger.isPortTaken(node, port));
   if (takenGroupPort !== undefined) return noBid(`another instance has port ${takenGroupPort}`);
-  const ownPorts = ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
   const entrancePort = [...ownPorts, ...groupPorts].find((port) => ledger.isEntrancePort(node, port));
   if (entrancePort !== undefined) return noBid(`the entrance has port ${entrancePort}`);
 

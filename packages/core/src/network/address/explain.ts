@@ -6,7 +6,8 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import type { PlacementRow } from "../../workloads/placement/state.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { admissionsOf, groups, type Access, type Group } from "../policy/groups.ts";
-import { groupsOf } from "./membership.ts";
+import { networksOf } from "../../workloads/spec/container-networks.ts";
+import { applicationOf, groupsOf } from "./membership.ts";
 
 /** An instance; or without a placement, a workload at one of its revisions. */
 type Party = Pick<PlacementRow, "workload" | "revision"> & Partial<Pick<PlacementRow, "report">>;
@@ -35,7 +36,22 @@ export function explainAccess(world: World, from: Party | "entrance", to: Party,
   if (admission !== undefined) return { isAllowed: true, by: admission.from, access: admission.access };
   if (from === "entrance") return { isAllowed: false, reason: "not-routed", allow: null };
   if (admissions.length > 0) return { isAllowed: false, reason: "port-not-declared", allow: null };
-  return explainStranger(world, from.workload, to.workload);
+  return explainNetworks(world, from, to) ?? explainStranger(world, from.workload, to.workload);
+}
+
+/** Undefined unless both are of one application, and the caller is a container that could join a network of the callee. */
+function explainNetworks(world: World, from: Party, to: Party): AccessVerdict | undefined {
+  const caller = world.get(workloads, from.workload)?.row;
+  const callee = world.get(workloads, to.workload)?.row;
+  if (caller === undefined || callee === undefined || caller.spec.tenant !== callee.spec.tenant) return undefined;
+  const application = applicationOf(world, caller.spec);
+  if (application === undefined || application !== applicationOf(world, callee.spec)) return undefined;
+  const template = templateAt(caller, from.revision);
+  const [missing] = networksOf(templateAt(callee, to.revision)?.container?.networks);
+  if (template?.kind !== "container" || missing === undefined) return undefined;
+  const names = [...networksOf(template.container?.networks), missing].map((name) => `"${name}"`);
+  const allow = { workload: caller.spec.service ?? from.workload, line: `networks = [${names.join(", ")}]` };
+  return { isAllowed: false, reason: "not-used", allow };
 }
 
 function explainStranger(world: World, caller: string, callee: string): AccessVerdict {

@@ -12,6 +12,7 @@ import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { groups, type Group } from "../policy/groups.ts";
+import { defaultNetwork, networksOf } from "../../workloads/spec/container-networks.ts";
 import type { Membership } from "./events.ts";
 
 /** An instance follows the template of its own revision. The groups are sorted, and lack that of its node. */
@@ -21,11 +22,9 @@ export function groupsOf(world: World, { workload, revision }: Pick<PlacementRow
   if (row === undefined || template === undefined) return { groups: [] };
   const { spec } = row;
   const tenant = spec.tenant ?? null;
-  const peerGroup = template.container?.peerGroup;
   const routedPorts = findRoutedPorts(template, routesTo(world, workload, spec));
   const all = [
-    ...homeGroups(world, workload, spec),
-    ...(peerGroup === undefined ? [] : [groups.peers(tenant, peerGroup)]),
+    ...homeGroups(world, workload, spec, template),
     ...(spec.type === "job" ? [] : [groups.service(tenant, workload), groups.service(tenant, spec.service ?? workload)]),
     ...(template.uses ?? []).flatMap((id) => usesGroup(world, tenant, id) ?? []),
     ...(routedPorts.length > 0 ? [groups.routed] : []),
@@ -39,12 +38,22 @@ export function groupsOf(world: World, { workload, revision }: Pick<PlacementRow
 }
 
 /** Where it reaches and is reached at any port. A daemon has no such group, since that would make all nodes peers of each other. */
-function homeGroups(world: World, workload: string, spec: WorkloadSpec): readonly Group[] {
+function homeGroups(world: World, workload: string, spec: WorkloadSpec, { container = {} }: Template): readonly Group[] {
   const tenant = spec.tenant ?? null;
-  const application = spec.application ?? serviceOf(world, spec)?.row.application;
-  if (application !== undefined) return [groups.application(tenant, application)];
-  return spec.type === "daemon" ? [] : [groups.workload(tenant, workload)];
+  const application = applicationOf(world, spec);
+  const families = [
+    ...(application === undefined ? [] : [groups.application(tenant, application)]),
+    ...(container.peerGroup === undefined ? [] : [groups.peers(tenant, container.peerGroup)]),
+  ];
+  const [family] = families;
+  const ofNetworks = networksOf(container.networks).flatMap((name) =>
+    name === defaultNetwork || family === undefined ? families : groups.network(family, name),
+  );
+  return application !== undefined || spec.type === "daemon" ? ofNetworks : [groups.workload(tenant, workload), ...ofNetworks];
 }
+
+export const applicationOf = (world: World, spec: WorkloadSpec): string | undefined =>
+  spec.application ?? serviceOf(world, spec)?.row.application;
 
 /** A removed service's id may have passed to another tenant while its instances stop. */
 function serviceOf(world: World, { service, tenant }: WorkloadSpec) {

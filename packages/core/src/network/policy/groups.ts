@@ -13,6 +13,7 @@ export type Access = "any-port" | "declared-ports" | "routed-ports";
 const kinds: Readonly<Record<string, { readonly counterpart: string; readonly admits?: Access }>> = {
   application: { counterpart: "application", admits: "any-port" },
   peers: { counterpart: "peers", admits: "any-port" },
+  network: { counterpart: "network", admits: "any-port" },
   workload: { counterpart: "workload", admits: "any-port" },
   service: { counterpart: "uses", admits: "declared-ports" },
   uses: { counterpart: "service" },
@@ -33,6 +34,8 @@ export const groups = {
   application: ofTenant("application"),
   /** A `peer_group`. */
   peers: ofTenant("peers"),
+  /** One of the `networks` of an application or a peer group, whose own group is `family`. */
+  network: (family: Group, name: string): Group => `network:${family}/${name}`,
   /** The instances of a workload outside any application. */
   workload: ofTenant("workload"),
   service: ofTenant("service"),

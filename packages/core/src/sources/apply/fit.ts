@@ -20,7 +20,7 @@ import { needsSuccessor } from "../../workloads/scheduler/succession.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import { volumeDemand } from "../../workloads/scheduler/volume-claims.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
-import { portKey } from "../../workloads/spec/needs.ts";
+import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -169,7 +169,7 @@ class Trial {
     };
     this.slots = type === "daemon" ? nodes.filter(matches) : Array.from({ length: replicas }, (_, slot) => String(slot));
     this.#spread = new Spread(world, spread?.by, running);
-    this.#ports = template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+    this.#ports = fixedPortKeys(template.ports);
   }
 
   /** Null when it finds a node. What a running instance holds counts as free, and it keeps that if it finds none. */
@@ -220,7 +220,7 @@ class Trial {
     if (bidder.hasFullDisk === true && own === undefined) return { reason: "disk-full", detail: node };
     if (spec.spread?.strict === true && this.#spread.countAt(bidder) > 0) return { reason: "spread" };
     const taken = this.#ports.find(
-      (port) => !isHeld(port) && (this.#ledger.isPortTaken(node, port) || this.#ledger.isEntrancePort(node, port)),
+      (port) => !isHeld(port) && (this.#ledger.isPortTaken(node, port, own?.ports) || this.#ledger.isEntrancePort(node, port)),
     );
     if (taken !== undefined) return { reason: "port", detail: `${taken} is taken` };
     if (

@@ -26,7 +26,7 @@ import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
 import { poolRules } from "../pool/state.ts";
 import { needsIn } from "../secret/needs.ts";
-import { portKey } from "../spec/needs.ts";
+import { fixedPortKeys } from "../spec/fixed-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { Awards, findLostPlacement } from "./auction-award.ts";
 import type { Batch } from "./batch.ts";
@@ -92,7 +92,7 @@ export class WorkloadAuction {
     this.#poolRules = poolRules(world, spec.constraints.pool);
     this.#reservation = reservationIn(world, spec.template);
     this.#needs = needsIn(world, spec, workload.id);
-    this.#fixedPorts = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+    this.#fixedPorts = fixedPortKeys(spec.template.ports);
     // For the spread, an instance counts where it is going to be: on its successor's node, or else on that of its newest active placement.
     const positions = instances.flatMap((instance) => findSuccessor(world, workload, instance) ?? instance.active[0] ?? []);
     this.#spread = new Spread(world, spec.spread?.by, positions);
@@ -305,9 +305,10 @@ export class WorkloadAuction {
   #findPortBar(node: string, contender: Contender): Reason | null {
     const { ledger } = this.#batch;
     const ownRoom = ownRoomOf(contender);
+    const ownPorts = (ownRoom?.node === node && ownRoom.ports) || [];
     for (const port of this.#fixedPorts) {
-      const isOwnPort = ownRoom?.node === node && ownRoom.ports?.includes(port) === true;
-      if (!isOwnPort && ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
+      if (!ownPorts.includes(port) && ledger.isPortTaken(node, port, ownPorts))
+        return { reason: "port", detail: `another instance has ${port}` };
       if (ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
     }
     return null;

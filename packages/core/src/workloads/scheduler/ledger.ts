@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../artifact/state.ts";
 import { migrations } from "../migration/state.ts";
 import { isActive, placements } from "../placement/state.ts";
+import { parsePortKey, portsOverlap } from "../spec/fixed-ports.ts";
 import { successors, type SuccessorRow } from "../successor/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { jsonBytes } from "../spec/rules.ts";
@@ -75,7 +76,7 @@ export const charged = ({ reserved, instances }: Account, reservation: Reservati
 export class Ledger {
   readonly #world: World;
   readonly #accounts = { node: new Map<string, Account>(), tenant: new Map<string, Account>() };
-  readonly #ports = new Set<string>();
+  readonly #ports = new Map<string, readonly string[]>();
 
   constructor(world: World) {
     this.#world = world;
@@ -99,23 +100,32 @@ export class Ledger {
     account.reserved = plus(account.reserved, excess);
   }
 
-  isPortTaken(node: string, port: string): boolean {
+  /** `own`: the keys that the asking instance holds on this node. They do not stand in the way of one that overlaps them. */
+  isPortTaken(node: string, port: string, own: readonly string[] = []): boolean {
     const world = this.#world;
     const key = `${node}:${port}`;
     const holders =
       world.countBy(placements, "port", key) + world.countBy(migrations, "port", key) + world.countBy(successors, "port", key);
-    return this.#ports.has(key) || holders > 0;
+    if (holders > 0) return true;
+    const placed = world.by(placements, "node", node).flatMap(({ row }) => row.ports ?? []);
+    const awaited = world.by(successors, "node", node).flatMap(({ row }) => row.ports ?? []);
+    const others = [...placed, ...awaited].filter((held) => !own.includes(held));
+    return [...others, ...(this.#ports.get(node) ?? [])].some((held) => portsOverlap(held, port));
   }
 
   /** The proxy of an entrance would lose it to the instance at its next start. */
   isEntrancePort(node: string, port: string): boolean {
     const settings = this.#world.get(entrances, node)?.row.settings;
-    const [number = "", protocol] = port.split("/");
+    const { first, last, protocol } = parsePortKey(port);
     if (settings === undefined || protocol !== "tcp") return false;
-    return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy(routings, "port", number) > 0;
+    for (let number = first; number <= last; number++) {
+      if (number === settings.httpPort || number === settings.httpsPort) return true;
+      if (this.#world.countBy(routings, "port", String(number)) > 0) return true;
+    }
+    return false;
   }
 
   takePort(node: string, port: string): void {
-    this.#ports.add(`${node}:${port}`);
+    this.#ports.set(node, [...(this.#ports.get(node) ?? []), port]);
   }
 }

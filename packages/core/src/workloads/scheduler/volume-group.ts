@@ -12,7 +12,7 @@ import type { World } from "../../kernel/world.ts";
 import { asMigrated, volumes, type Volume } from "../../storage/volume/state.ts";
 import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { needsIn } from "../secret/needs.ts";
-import { portKey } from "../spec/needs.ts";
+import { fixedPortKeys } from "../spec/fixed-ports.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { entryFor, isReader, isShared, roomFor, storageKey, volumeIdOf } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
@@ -128,9 +128,7 @@ export function needsOfGroup(world: World, group: Group): readonly string[] {
 
 /** The node's ports that the members take, such as "80/tcp". */
 export const portsOfGroup = ({ members }: Pick<Group, "members">): readonly string[] =>
-  members.flatMap(({ spec }) =>
-    spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol))),
-  );
+  members.flatMap(({ spec }) => fixedPortKeys(spec.template.ports));
 
 /** The first member whose constraints the node does not meet, with the kind of constraint. */
 export function findMismatch({ members }: Pick<Group, "members">, node: Candidate) {

@@ -1,5 +1,8 @@
 /** What a container's own settings must keep to. Paths are fields of the template. */
+import * as Schema from "effect/Schema";
 import type { Fault } from "../../config/toml/file.ts";
+import { parseIp } from "../../kernel/ip.ts";
+import { HostName } from "./container.ts";
 import { placedKeys } from "./keys/places.ts";
 import { containerRefusalOrder, inOrder } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
@@ -14,6 +17,8 @@ const containerFields: Readonly<Record<string, string>> = inOrder(
       .map(({ filePath, storedPath }) => [filePath[0], storedPath[2]]),
   ),
 );
+
+const isHostName: (name: string) => boolean = Schema.is(HostName);
 
 /** These belong to the container's network and IPC namespaces. Any other would change the whole node. */
 const namespaced =
@@ -40,6 +45,13 @@ export function* containerFaults(template: Template): Iterable<Fault> {
   if (!workingDir.startsWith("/")) yield fault(["workingDir"], "working_dir is no absolute path", 'for example: "/srv/app"');
   if (container.peerNames !== undefined && container.peerGroup === undefined)
     yield fault(["peerNames"], "these names hold only in a group", "add peer_group");
+  for (const [name, address] of Object.entries(container.extraHosts ?? {})) {
+    if (!isHostName(name)) yield fault(["extraHosts", name], "this is no name of a host", "write letters, digits and _ . -");
+    if (address !== "node" && parseIp(address) == null)
+      yield fault(["extraHosts", name], `${address} is no IP address`, 'write one, or "node"');
+  }
+  for (const address of (container.nameservers ?? []).filter((each) => parseIp(each) == null))
+    yield fault(["nameservers"], `${address} is no IP address`, 'for example: ["192.0.2.53"]');
   for (const name of capabilities.filter((each) => dropCapabilities.includes(each)))
     yield fault(["dropCapabilities"], `${name} is both added and dropped`, "keep one of the two");
   for (const name of Object.keys(sysctls).filter((each) => !namespaced.test(each)))

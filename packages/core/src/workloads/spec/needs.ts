@@ -2,6 +2,7 @@
  * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md).
  * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
  */
+import { fixedPortKeys } from "./fixed-ports.ts";
 import { devicePaths, extraCapabilities, listHostAccess } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
@@ -15,7 +16,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       vm?.engine ?? kind,
       ...requiredPrograms(template).map((program) => `program:${program}`),
       ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
-      ...ports.flatMap(({ host, protocol }) => (host === undefined ? [] : [`port:${portKey(host, protocol)}`])),
+      ...fixedPortKeys(ports).map((port) => `port:${port}`),
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),

@@ -1,5 +1,6 @@
 /** What a spec asks of the private network (docs/internals/network/README.md). Agents load this file. */
 import type { Fault } from "../../config/toml/file.ts";
+import { enginePortsMax, hasLargeRange } from "./fixed-ports.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
 /** A node with a router meets this need, and so does one whose workloads are on loopback. */
@@ -9,7 +10,7 @@ export const privateNetworkNeed = "private-network";
 export const ownNetworkNeed = "own-network";
 
 /** Whether it gets an interface in every mode, also as a process. */
-export const asksForInterface = ({ ownNetwork, internet }: Template): boolean => ownNetwork === true || internet === false;
+export const asksForInterface = (template: Template): boolean => findInterfaceKey(template) !== undefined;
 
 /** Whether an enforcing network has anything to say about it. A bridged machine is in a network of the site's. */
 export function needsPrivateNetwork({ template, service, application, tenant }: WorkloadSpec): boolean {
@@ -21,7 +22,8 @@ export function needsPrivateNetwork({ template, service, application, tenant }: 
 export const findNetworkKey = ({ template, sharedWith }: WorkloadSpec): string | undefined =>
   findInterfaceKey(template)?.written ?? (sharedWith === undefined ? undefined : "shared_with");
 
-function findInterfaceKey({ ownNetwork, internet }: Template) {
+function findInterfaceKey({ ownNetwork, internet, ports }: Template) {
+  if (hasLargeRange(ports)) return { field: "ports", written: `a range of more than ${enginePortsMax} ports` };
   if (internet === false) return { field: "internet", written: "internet = false" };
   return ownNetwork === true ? { field: "ownNetwork", written: "own_network" } : undefined;
 }

@@ -12,5 +12,10 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   if (mountsApplicationVolume(template)) levelNeeds.push("level-7:a volume of the application");
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
+  const { networks, extraHosts, nameservers } = template.container ?? {};
+  if (networks !== undefined) levelNeeds.push("level-7:networks");
+  if (extraHosts !== undefined) levelNeeds.push("level-7:extra_hosts");
+  if (nameservers !== undefined) levelNeeds.push("level-7:nameservers");
+  if (template.ports.some(({ through }) => through !== undefined)) levelNeeds.push("level-7:a range of ports");
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }

@@ -13,6 +13,7 @@ import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, listChecks } from "./checks.ts";
 import { containerFaults } from "./container-rules.ts";
 import { deviceFaults } from "./device-rules.ts";
+import { fixedPortKey, fixedPortKeys, portsOverlap } from "./fixed-ports.ts";
 import { isSingleton, needsLease } from "./lease.ts";
 import { portKey } from "./needs.ts";
 import { networkFaults } from "./network.ts";
@@ -45,6 +46,7 @@ const templateRules: readonly ((template: Template) => Faults)[] = [
   limitFaults,
   usesFaults,
   portFaults,
+  rangeFaults,
   pathFaults,
   textFaults,
   checkFaults,
@@ -221,7 +223,7 @@ function* usesFaults({ waitFor = [], hostAliases = {}, uses = [] }: Template): F
 /** Of two ports that clash, the later one gets the fault. */
 function* portFaults({ kind, ports }: Template): Faults {
   // `portKey` is "NUMBER/udp" or "NUMBER/tcp", and http and https count as tcp. So one number may be taken once for each of the two.
-  const hostPorts = ports.map(({ host, protocol }) => (host === undefined ? undefined : portKey(host, protocol)));
+  const hostPorts = ports.map(fixedPortKey);
   const servicePorts = ports.map(({ service, protocol }) => (service === undefined ? undefined : portKey(service, protocol)));
   const names = ports.map(({ name }) => name);
   for (const [index, port] of ports.entries()) {
@@ -233,10 +235,22 @@ function* portFaults({ kind, ports }: Template): Faults {
       yield fault(pathOf("host"), "a private port has no fixed number on its node", `write service = ${port.host}`);
     if (repeatsEarlier(names, index))
       yield fault(pathOf("name"), `two ports have the name ${port.name}`, "give each its own name");
-    if (repeatsEarlier(hostPorts, index))
+    const hostPort = hostPorts[index];
+    if (hostPort !== undefined && fixedPortKeys(ports.slice(0, index)).some((earlier) => portsOverlap(earlier, hostPort)))
       yield fault(pathOf("host"), `port ${hostPorts[index]} is asked for twice`, "leave host out, and the node picks one");
     if (kind === "process" && port.to !== undefined)
       yield fault(pathOf("to"), "a process listens on the node's port itself", `write host = ${port.to}, or listen on $PORT`);
+  }
+}
+
+function* rangeFaults({ kind, ports }: Template): Faults {
+  for (const [index, { host, to = host, through }] of ports.entries()) {
+    const path = ["ports", index, "through"];
+    if (through === undefined) continue;
+    if (kind !== "container") yield fault(path, "only a container has a range of ports", "leave through out");
+    else if (host === undefined || through <= host)
+      yield fault(path, "a range begins at host, and ends above it", "for example: host = 10000 and through = 10100");
+    else if (to !== host) yield fault(path, "the ports of a range keep their numbers in the container", "leave to out");
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type NetworkNodeView,
   type NetworkSettings,
 } from "@aether/core/internal/network/protocol/view-key";
+import { listPortRanges } from "@aether/core/internal/workloads/spec/fixed-ports";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { View } from "../ports.ts";
 import type { NetworkPlan, PlannedInstance, PlannedPeer, PlannedPort, TaskIdentity } from "./ports.ts";
@@ -70,6 +71,7 @@ export function planNetwork(
 
 function planInstance(address: string, value: NetworkAddressView, attachment: Attachment, node: string): PlannedInstance {
   const { placement, workload, link, identity, host, internet } = attachment;
+  const ranges = link === "host" ? [] : listPortRanges(attachment.declaredPorts);
   return {
     placement,
     workload,
@@ -81,6 +83,7 @@ function planInstance(address: string, value: NetworkAddressView, attachment: At
     groups: value.groups,
     internet,
     ports: planPorts(attachment, value.routedPorts ?? []),
+    ...(ranges.length > 0 && { ranges }),
   };
 }
 

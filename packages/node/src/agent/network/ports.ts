@@ -3,6 +3,7 @@ import type { ReservedAddresses } from "@aether/core/internal/network/addressing
 import type { Group } from "@aether/core/internal/network/policy/groups";
 import type { NetworkLink, PeerStatus, RouterReport } from "@aether/core/internal/network/protocol/report";
 import type { NetworkNodeView, NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
+import type { PortRange } from "@aether/core/internal/workloads/spec/fixed-ports";
 import type { Forward } from "../delivery/addresses/table.ts";
 
 /** All that the node's kernel should have. */
@@ -43,6 +44,8 @@ export interface PlannedInstance {
   readonly groups: readonly Group[];
   readonly internet: boolean;
   readonly ports: readonly PlannedPort[];
+  /** Of an instance with an interface: further published ports, which have the same numbers on the node. */
+  readonly ranges?: readonly PortRange[];
 }
 
 export interface PlannedPort {
@@ -73,6 +76,8 @@ export interface LastingAddress {
   readonly forwards: readonly Pick<Forward, "port" | "relayPort" | "protocol" | "isDirect" | "sides">[];
   /** The addresses of the ready instances, for all other ports. Only a caller of the same application or peer group gets there. */
   readonly instances: readonly string[];
+  /** While no instance is ready, all ports lead to these. */
+  readonly unready?: readonly string[];
 }
 
 /** A port on some node at which an endpoint answered before it had a private address. Programs may still know it. */

@@ -75,8 +75,12 @@ export class Files {
 
 function areOneFamily(one: Instance, other: Instance): boolean {
   if (one.spec.tenant !== other.spec.tenant) return false;
+  if (one.application === undefined && one.workload === other.workload && one.spec.type !== "daemon") return true;
+  const networksOf = ({ template }: Instance) => template.container?.networks ?? ["default"];
+  const common = networksOf(one).filter((name) => networksOf(other).includes(name));
+  // Only the default network reaches beyond an application.
+  if (!common.includes("default") && (common.length === 0 || one.application !== other.application)) return false;
   const peerGroup = one.template.container?.peerGroup;
   if (peerGroup !== undefined && peerGroup === other.template.container?.peerGroup) return true;
-  if (one.application !== undefined) return one.application === other.application;
-  return one.workload === other.workload && one.spec.type !== "daemon";
+  return one.application !== undefined && one.application === other.application;
 }

@@ -33,7 +33,8 @@ const kinds: Readonly<Record<string, readonly [Partial<WorkloadSpec>, Partial<Te
   store: [{ replicas: 2, spread: { by: "node", strict: false } }],
   till: [{}],
   queue: [{}, container],
-  worker: [{}, container],
+  worker: [{}, { ...container, container: { ...container.container, networks: ["default", "back"] } }],
+  vault: [{}, { ...container, container: { ...container.container, networks: ["back"] } }],
   shipper: [{ type: "daemon" }],
   batch: [{ type: "job" }],
 };

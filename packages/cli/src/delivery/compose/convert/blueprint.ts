@@ -6,14 +6,25 @@ import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
 import { convertCheck, convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
-import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
+import {
+  Conversion,
+  overridesOf,
+  unlessEmpty,
+  type ClusterNetwork,
+  type Note,
+  type Table,
+  type Take,
+  type WantedSecret,
+} from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
 import { convertEnvironment } from "./environment.ts";
 import { recogniseImage } from "./known-images.ts";
 import { addLabelledRoutes } from "./labels/routes.ts";
+import { mentionedPorts, readMentions } from "./mentions.ts";
+import { checkNetworks, convertNetworks } from "./networks.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
 import { listSecrets, noteClearPasswords } from "./passwords.ts";
-import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
+import { convertPorts } from "./ports.ts";
 import { convertStop } from "./stop.ts";
 import type { StoredVolume } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
@@ -41,8 +52,10 @@ export function convertProject(
   target: string,
   name = applicationName(project),
   stored: readonly StoredVolume[] = [],
+  network?: ClusterNetwork,
 ): Converted {
   const c = new Conversion(project, computer, target);
+  c.network = network;
   const nameOf = (key: string): string => serviceName(project, key);
   checkTop(c);
   const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
@@ -75,22 +88,13 @@ export function convertProject(
       ...own,
       ...convertStop(take),
       ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
+      ...convertNetworks(c, key, service, mentions.get(key) ?? ""),
       ...shown,
     });
   }
-  const reachable = [...tables.keys()].filter(
-    (key) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined,
-  );
+  const reachable = listReachable(c, tables, dependencies.jobs);
   for (const [key, table] of tables) {
-    const { uses, waitFor } = dependencies.linksOf(key, reachable);
-    const links =
-      uses.length === 0
-        ? {}
-        : {
-            uses: uses.map(nameOf),
-            wait_for: waitFor.map(nameOf),
-            host_aliases: unlessEmpty(hostAliasesFor(project, key, uses, mentions.get(key) ?? "")),
-          };
+    const links = convertLinks(project, key, dependencies.linksOf(key, reachable), mentions.get(key) ?? "");
     tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
   }
   const volumes = storage.finish([...tables.values()], stored);
@@ -105,6 +109,22 @@ export function convertProject(
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   return { name, notes, secrets: listSecrets(c), passwords: c.passwords, ...rendered };
+}
+
+function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {
+  const { uses, waitFor } = links;
+  if (uses.length === 0) return {};
+  return {
+    uses: uses.map((other) => serviceName(project, other)),
+    wait_for: waitFor.map((other) => serviceName(project, other)),
+    host_aliases: unlessEmpty(hostAliasesFor(project, key, uses, mentions)),
+  };
+}
+
+/** In the private network a service needs no port for that. */
+function listReachable({ project, network }: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
+  const hasPorts = (key: string) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined;
+  return [...tables.keys()].filter((key) => hasPorts(key) || (network?.isEnforcing === true && !jobs.includes(key)));
 }
 
 const withoutEmptyLists = (lists: Readonly<Record<string, Table[]>>): Table =>
@@ -125,11 +145,7 @@ function checkTop(c: Conversion): void {
         `${name} is left out by its profile`,
         `add --profile ${textsOf(child(service, "profiles"))[0]}`,
       );
-  for (const network of entriesOf(take("networks")).values()) {
-    const field = c.open(network, "network");
-    field("name");
-    if (textAt(network, "driver") === "bridge") field("driver");
-  }
+  checkNetworks(c, take("networks"));
 }
 
 /** names.ts reads them. */

@@ -32,7 +32,17 @@ export interface WantedSecret {
   readonly about?: string;
 }
 
+/** What `aether deploy` knows of its cluster. An import knows nothing. */
+export interface ClusterNetwork {
+  readonly hasLevel7: boolean;
+  /** The private network is. */
+  readonly isEnforcing: boolean;
+  /** The application's services that have a route now. */
+  readonly routed: readonly string[];
+}
+
 export class Conversion {
+  network: ClusterNetwork | undefined;
   readonly project: Project;
   readonly computer: Computer;
   readonly notes: Note[] = [];

@@ -1,8 +1,9 @@
 /** Which services know each other's names, which wait for which, and which are jobs. */
-import { child, entriesOf, isTrue, scalarText, textAt, textsOf } from "../read/tree.ts";
+import { entriesOf, isTrue, scalarText, textsOf } from "../read/tree.ts";
 import type { Conversion } from "./conversion.ts";
 import { hostNamesOf } from "./names.ts";
-import { mentionsHost } from "./ports.ts";
+import { mentionsHost } from "./mentions.ts";
+import { networksOf } from "./networks.ts";
 
 /** All names are those of the Compose file. */
 export class Dependencies {
@@ -52,9 +53,9 @@ export class Dependencies {
     return [...this.#direct.keys()].filter((name) => !this.jobs.includes(name) && this.#allBefore(name).has(job));
   }
 
-  /** `reachable`: the services that have ports. */
+  /** `reachable`: the services that others can use. */
   linksOf(name: string, reachable: readonly string[]): { readonly uses: readonly string[]; readonly waitFor: readonly string[] } {
-    const direct = this.#direct.get(name) ?? [];
+    const direct = this.#awaitedBy(name);
     // A job holds back all that use a service which waits for it. So the job, and what it needs, may use only what it needs.
     const limits = this.jobs.map((job) => this.#neededBy(job)).filter((needed) => needed.has(name));
     // A change of `uses` replaces the instances, so it has only what the service itself names. It finds all others as their peer.
@@ -70,7 +71,7 @@ export class Dependencies {
         this.#conversion.note(
           "changed",
           place,
-          `${other} declares no port, so others can neither reach it nor wait for it`,
+          `${other} declares no port, so nobody waits for it, and only the private network lets others reach it`,
           "name its ports in expose",
         );
     }
@@ -95,14 +96,19 @@ export class Dependencies {
   }
 
   #shareNetwork(a: string, b: string): boolean {
-    const own = this.#networksOf(a);
-    const others = this.#networksOf(b);
-    return own.some((network) => others.includes(network));
+    const { project } = this.#conversion;
+    return networksOf(project, a).some((network) => networksOf(project, b).includes(network));
   }
 
-  #networksOf(name: string): readonly string[] {
-    const service = this.#conversion.project.services.get(name);
-    const networks = [...entriesOf(child(service, "networks")).keys()];
-    return networks.length > 0 || textAt(service, "network_mode") !== undefined ? networks : ["default"];
+  /** `uses` would open a way that Compose keeps closed, and a start can wait only for a service that it uses. */
+  #awaitedBy(name: string): readonly string[] {
+    const conversion = this.#conversion;
+    const direct = this.#direct.get(name) ?? [];
+    if (conversion.network?.isEnforcing === false) return direct;
+    const apart = direct.filter((other) => !this.jobs.includes(other) && !this.#shareNetwork(name, other));
+    const { place } = conversion.project.services.get(name) ?? conversion.project.root;
+    for (const other of apart)
+      conversion.note("changed", place, `${name} does not wait for ${other}, with which it shares no network`, "give them one");
+    return direct.filter((other) => !apart.includes(other));
   }
 }

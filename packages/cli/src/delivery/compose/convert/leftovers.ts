@@ -49,8 +49,7 @@ const leftOut: Readonly<Record<string, string>> = {
   "healthcheck.*": "it is checked at interval from the start",
   "build.*": "if the image needs it, build and push the image yourself, and name it in image",
   "depends_on.*": "a service is not restarted with another; its address stays the same",
-  "network.internal": "containers can reach what their node can; filter that on the nodes",
-  "network.*": "networks only say which services know each other's names",
+  "network.*": "a network only says which services reach each other; the cluster chooses their addresses",
   "port.* mount.* mount-bind.* mount-volume.* mount-tmpfs.* volume.* secret.* config.* env_file.* device.*":
     "Aether has no such setting",
   "granted.*": "the file belongs to the image's user",

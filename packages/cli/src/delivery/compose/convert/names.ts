@@ -2,7 +2,7 @@
 import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, textAt, textsOf } from "../read/tree.ts";
-import { mentionsHost } from "./ports.ts";
+import { mentionsHost } from "./mentions.ts";
 
 /** Its name in the cluster. */
 export const serviceName = ({ services }: Project, key: string): string =>

@@ -1,59 +1,29 @@
-/** A service's ports. In Compose every port is open to the other services; here a service is reached only at those that it declares. */
+/** A service's ports. Without the private network, the other services reach it only at these. */
 import { resolve } from "node:path";
-import { child, entriesOf, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import type { Conversion, Table, Take } from "./conversion.ts";
+import { child, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
+import { overridesOf, type Conversion, type Table, type Take } from "./conversion.ts";
 import { recogniseImage } from "./known-images.ts";
+import { serviceName } from "./names.ts";
+import { isInternal } from "./networks.ts";
 
 interface Port {
   readonly to: number;
   readonly protocol: string;
   readonly host?: number | undefined;
+  readonly through?: number;
   /** Compose opens it to everybody. */
   readonly isPublished?: true;
 }
 
-/** The texts in which a service may name others: its variables, its command, and the single files that it is given. */
-export function readMentions({ computer, project }: Conversion, service: Node): string {
-  const configs = itemsOf(child(service, "configs")).map((one) =>
-    child(child(project.root, "configs"), textAt(one, "source") ?? ""),
-  );
-  const binds = itemsOf(child(service, "volumes")).filter((one) => textAt(one, "type") === "bind");
-  const paths = [...configs.map((one) => textAt(one, "file")), ...binds.map((one) => textAt(one, "source"))];
-  return [
-    ...[...entriesOf(child(service, "environment"))].map(([name, value]) => `${name}=${scalarText(value) ?? ""}`),
-    ...["entrypoint", "command"].map((key) => textsOf(child(service, key)).join(" ")),
-    ...configs.map((one) => textAt(one, "content")),
-    ...paths.map((path) => path && computer.readText(path)),
-  ]
-    .filter((text) => typeof text === "string")
-    .join("\n");
-}
-
-const escaped = (name: string): string => name.replaceAll(/[^\w-]/g, "\\$&");
-
-/** `db:5432` and `http://web`. In `postgres:1234@db` the number is a password. */
-export const mentionedPorts = (name: string, text: string): readonly number[] =>
-  [...text.matchAll(new RegExp(`(?<![\\w.-])${escaped(name)}:(\\d{2,5})(?![\\w@.-])|http://${escaped(name)}(?![\\w.:-])`, "g"))]
-    .map(([, port = 80]) => Number(port))
-    .filter((port) => port <= 65_535);
-
-/** Whether the text has the name where a host stands. */
-export const mentionsHost = (name: string, text: string): boolean =>
-  mentionedPorts(name, text).length > 0 ||
-  new RegExp(`(?://|@|(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)S?=)${escaped(name)}(?![\\w.:@-])`, "i").test(text);
+const entriesMax = 32;
 
 /** `mentioned`: the ports at which the project's services name this one. */
 export function convertPorts(c: Conversion, take: Take, service: Node, mentioned: readonly number[]) {
   const mode = take("network_mode");
   const isOnHost = scalarText(mode) === "host";
-  if (mode !== undefined && !/^(?:bridge|default|host)$/.test(scalarText(mode) ?? ""))
-    c.note(
-      "refused",
-      mode.place,
-      `${mode.place.key} cannot be carried over`,
-      "each container has a network of its own; remove it",
-    );
-  const ports = itemsOf(take("ports")).map((entry) => readPublished(c, entry));
+  const key = [...c.project.services].find(([, other]) => other === service)?.[0] ?? "";
+  const listed = itemsOf(take("ports")).map((entry, at, all) => readPublished(c, entry, all[at - 1]?.place !== entry.place));
+  const ports = isInternal(c.project, key) ? unpublish(c, service, listed) : listed;
   const isNew = ({ to, protocol }: Port): boolean => !ports.some((port) => port.to === to && port.protocol === protocol);
   for (const port of textsOf(take("expose")).flatMap(parseExposed))
     if (isNew(port)) ports.push(isOnHost ? { ...port, host: port.to, isPublished: true } : port);
@@ -63,9 +33,9 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
     ports.push(port);
     c.note("assumed", service.place, `${service.place.key} listens on port ${port.to}`, "if not, name its ports in expose");
   }
-  // The entrances have port 80, and a route without `to` leads to the first port. So does the check of a service that has none of its own.
-  const routed = ports.find(({ host, protocol }) => host === 80 && protocol === "tcp");
-  const ordered = ports.toSorted((a, b) => Number(b === routed) - Number(a === routed));
+  // A route without `to` leads to the first port. So does the check of a service that has none of its own.
+  const routed = findRoutedPort(c, key, service, ports);
+  const ordered = fitPorts(c, service, ports).toSorted((a, b) => Number(b === routed) - Number(a === routed));
   const tables = ordered.map((port, at): Table => {
     const protocol = port === routed ? "http" : port.protocol;
     const isRepeated = ordered
@@ -75,11 +45,72 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
       name: `${protocol}-${port.to}${isRepeated ? `-${at}` : ""}`,
       protocol,
       to: port.to,
+      through: port.through,
       ...(port === routed ? { private: true } : convertAccess(port)),
     };
   });
   return { ports: tables, routes: routed && [{ path: "/" }] };
 }
+
+function unpublish(c: Conversion, { place }: Node, ports: readonly Port[]): Port[] {
+  if (ports.some(({ isPublished }) => isPublished))
+    c.note("changed", place, `${place.key} publishes no port, as under Docker`, "add a network that is not internal");
+  return ports.map(({ to, protocol }) => ({ to, protocol }));
+}
+
+/**
+ * The entrances have port 80, so that becomes a route. But a service with 80 and 443 is a proxy, whose redirects and certificates need both
+ * at one address. It gets them on a node that is no entrance, unless it has a route already, at which its visitors arrive.
+ */
+function findRoutedPort(c: Conversion, key: string, service: Node, ports: readonly Port[]): Port | undefined {
+  const publishedAt = (number: number) => ports.find(({ host, protocol }) => host === number && protocol === "tcp");
+  const http = publishedAt(80);
+  const https = publishedAt(443);
+  const { place } = child(service, "ports") ?? service;
+  const { routes } = overridesOf(service);
+  const hasRoute = Array.isArray(routes) ? routes.length > 0 : c.network?.routed.includes(serviceName(c.project, key)) === true;
+  const isRouted = http !== undefined && (https === undefined || hasRoute);
+  if (https !== undefined)
+    c.note(
+      "changed",
+      place,
+      "port 443 needs a node that is no entrance",
+      "or let the entrances do TLS: x-aether: {routes: [{host: NAME, tls: acme}]}",
+    );
+  if (!isRouted) return undefined;
+  const remedy = https === undefined ? "see: aether ingress list" : "to give it port 80 of its node: x-aether: {routes: []}";
+  c.note("changed", place, "port 80 becomes a route: the entrances send it all HTTP that no other route takes", remedy);
+  return http;
+}
+
+/** A service has at most 32 entries. Where it would have more, each run of consecutive ports becomes one. */
+function fitPorts(c: Conversion, service: Node, ports: readonly Port[]): readonly Port[] {
+  if (ports.length <= entriesMax) return ports;
+  const runs: { readonly first: Port; last: Port }[] = [];
+  for (const port of ports) {
+    const run = runs.at(-1);
+    if (run !== undefined && continues(run.last, port)) run.last = port;
+    else runs.push({ first: port, last: port });
+  }
+  return runs.map(({ first, last }) => {
+    if (first === last) return first;
+    const range = `${first.to}-${last.to}`;
+    if (first.isPublished !== true) {
+      if (c.network?.isEnforcing !== true)
+        c.note("changed", service.place, `without the private network, only the first of ${range} is reached`, "publish them");
+      return first;
+    }
+    if (first.host !== first.to)
+      c.note("refused", service.place, `the ports ${range} cannot have other numbers on the node`, `write "${range}:${range}"`);
+    return { ...first, through: last.to };
+  });
+}
+
+const continues = (before: Port, port: Port): boolean =>
+  port.protocol === before.protocol &&
+  port.isPublished === before.isPublished &&
+  port.to === before.to + 1 &&
+  port.host === (before.host && before.host + 1);
 
 /** A published port stays public, also in a cluster whose free ports are private. */
 function convertAccess({ host, isPublished }: Port): Table {
@@ -87,7 +118,8 @@ function convertAccess({ host, isPublished }: Port): Table {
   return host === undefined ? { private: false } : { host };
 }
 
-function readPublished(c: Conversion, entry: Node): Port {
+/** A range has an entry for each port. Only its first gets notes. */
+function readPublished(c: Conversion, entry: Node, isFirst: boolean): Port {
   const field = c.open(entry, "port");
   const to = scalarText(field("target"));
   const published = scalarText(field("published")) ?? "";
@@ -95,7 +127,7 @@ function readPublished(c: Conversion, entry: Node): Port {
   const protocol = scalarText(field("protocol")) ?? "tcp";
   // The mode has no effect. Reading it keeps it from being reported as a leftover, and refuses a list or a mapping.
   scalarText(field("mode"));
-  const changed = (message: string, remedy: string) => c.note("changed", entry.place, message, remedy);
+  const changed = (message: string, remedy: string) => isFirst && c.note("changed", entry.place, message, remedy);
   const port = { to: Number(to), protocol };
   if (!/^(?:|0\.0\.0\.0|::)$/.test(ip)) {
     changed(
@@ -105,15 +137,7 @@ function readPublished(c: Conversion, entry: Node): Port {
     return port;
   }
   if (published.includes("-")) changed(`port ${to} gets any free port of its node`, "publish one port to fix it");
-  const host = Number(published) || undefined;
-  if (host === 80 && protocol === "tcp")
-    changed("port 80 becomes a route: the entrances send it all HTTP that no other route takes", "see: aether ingress list");
-  if (host === 443 && protocol === "tcp")
-    changed(
-      "port 443 needs a node that is no entrance",
-      "or let the entrances do TLS: x-aether: {routes: [{host: NAME, tls: acme}]}",
-    );
-  return { ...port, host, isPublished: true };
+  return { ...port, host: Number(published) || undefined, isPublished: true };
 }
 
 /** "80", "53/udp" or "9000-9009". What is none of them gives a port that the blueprint refuses. */

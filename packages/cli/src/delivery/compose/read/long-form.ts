@@ -116,7 +116,7 @@ function words(node: Node, { warn }: Origin): Node {
   return { ...node, value: found };
 }
 
-const portsMax = 1_000;
+const portsMax = 65_535;
 
 function ports(node: Node): readonly Node[] {
   if (isTable(node)) return [withFields(node, { protocol: textAt(node, "protocol") ?? "tcp" })];

@@ -19,6 +19,10 @@ import { ArtifactFile, Path, Permissions, Words } from "./stored-values.ts";
 import * as is from "./values.ts";
 
 export const PeerGroup = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "up to 63 small letters, digits and -");
+/** Each is a group of its address, which has at most 48. */
+export const networksMax = 8;
+const IpText = matching(/^[\da-f.:]{2,45}$/i, "an IP address");
+const ExtraHost = Schema.Union([Schema.Literal("node"), IpText]);
 
 const capabilities = (item: Schema.Codec<string>) =>
   is.value(listOf(item, 48), "a list of capabilities, in capitals and without CAP_");
@@ -129,6 +133,40 @@ export const containerKeys = {
     stored: field("template.container.peerNames", optional(listOf(HostName, 16)), { omitted: [] }),
     tenants: free,
     level: 6,
+  },
+  /** An empty list is stored, because it means something: it is on no network. */
+  networks: {
+    ...key(
+      is.value(listOf(PeerGroup, networksMax), `a list of at most ${networksMax} names of small letters, digits and -`),
+      '["front", "back"]',
+      "it is on `default`, and is reached only once it is ready",
+      "Of its application or peer group, only those that share one of these [networks](../guides/network/private-network.md#networks-within-an-application) find and reach it.",
+    ),
+    stored: field("template.container.networks", optional(listOf(PeerGroup, networksMax))),
+    tenants: free,
+    level: 7,
+  },
+  extra_hosts: {
+    ...key(
+      is.textTable(ExtraHost, 'a table of IP addresses, or "node"'),
+      '{ nas = "192.0.2.7" }',
+      "none",
+      'Further lines of its `/etc/hosts`. `"node"` is the address of its node.',
+    ),
+    stored: field("template.container.extraHosts", optional(Schema.Record(Schema.String, ExtraHost)), { omitted: {} }),
+    tenants: free,
+    level: 7,
+  },
+  nameservers: {
+    ...key(
+      is.value(listOf(IpText, 3), "a list of at most 3 IP addresses"),
+      '["192.0.2.53"]',
+      "the cluster's resolver",
+      "The DNS servers that it asks. It still finds services by their short names.",
+    ),
+    stored: field("template.container.nameservers", optional(listOf(IpText, 3)), { omitted: [] }),
+    tenants: free,
+    level: 7,
   },
 } satisfies WorkloadKeys;
 

@@ -7,6 +7,7 @@ import {
   field,
   free,
   mergedInto,
+  operatorsOnly,
   optional,
   storedFields,
   withinPolicy,
@@ -89,6 +90,12 @@ const portKeys = {
     ),
     stored: field("private", optional(Schema.Boolean)),
     tenants: free,
+    level: 7,
+  },
+  through: {
+    ...key(port, "20000", "one port", "Publishes a container's ports from `host` to this one, each under its own number."),
+    stored: field("through", optional(PortNumber)),
+    tenants: operatorsOnly("a range of ports"),
     level: 7,
   },
 } satisfies WorkloadKeys;

@@ -1,6 +1,7 @@
 /** Who may use each lasting address in the private network, as rules for the relay, the host and the router. It is loaded only with the network. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
+import { groups } from "@aether/core/internal/network/policy/groups";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { hostInterface } from "../../host-interface.ts";
 import type { View } from "../../ports.ts";
@@ -33,6 +34,7 @@ export class PrivateAddresses {
   readonly #directory: Directory;
   /** By placement. */
   readonly #addresses: ReadonlyMap<string, string>;
+  readonly #view: Pick<View, "things">;
   readonly httpRelay: Pick<HttpRelay, "apply" | "traffic">;
   /** Resolves when the router has it. */
   readonly publish: (change: Pick<NetworkEnvironment, "lasting" | "adoptedRelay">) => Promise<void>;
@@ -46,6 +48,7 @@ export class PrivateAddresses {
     this.#paths = paths;
     this.#directory = directory;
     this.#addresses = new Map(networkAddressesInView.entries(view).map(([address, { placement }]) => [placement, address]));
+    this.#view = view;
     this.httpRelay = httpRelay;
     this.publish = publish;
   }
@@ -95,6 +98,8 @@ export class PrivateAddresses {
     const sides = row?.sides.filter(({ weight }) => weight > 0) ?? [];
     const ready = sides.flatMap(({ workload }) => this.instancesOf(workload, tenant));
     const instances = ready.flatMap(({ id, address }) => (this.#directory.hasInterface(id) ? (address ?? []) : []));
+    // As under Compose. Two services whose checks need each other would else never be ready.
+    const unready = row?.networks !== undefined && ready.length === 0 ? this.#listPlaced(row.tenant ?? null, service) : [];
 
     // The network's table marks the connections of a task on the host with its address. No other program may borrow the relay's rights.
     const marks = `ct mark { ${sources.map((address) => parseIp(address)?.value).join(", ")} } `;
@@ -116,8 +121,18 @@ export class PrivateAddresses {
         output: [...toHaproxy.output, ...ofTasks.output, ...ofOthers.output, ...otherPorts],
         prerouting: [...toHaproxy.prerouting, ...ofRouter, ...ofTasks.prerouting, ...ofOthers.prerouting, ...otherPorts],
       },
-      lasting: [{ service, host, callers, forwards, instances }],
+      lasting: [{ service, host, callers, forwards, instances, ...(unready.length > 0 && { unready }) }],
     };
+  }
+
+  /** The addresses of the service's instances. Of two placements in a slot the newer one counts, whose id ends with a higher number. */
+  #listPlaced(tenant: string | null, service: string): readonly string[] {
+    const placed = networkAddressesInView
+      .entries(this.#view)
+      .filter(([, value]) => value.groups.includes(groups.service(tenant, service)))
+      .map(([address, { placement }]) => ({ address, slot: placement.split(".")[1], serial: Number(placement.split(".")[2]) }))
+      .toSorted((a, b) => a.serial - b.serial);
+    return [...new Map(placed.map(({ slot, address }) => [slot, address])).values()];
   }
 }
 

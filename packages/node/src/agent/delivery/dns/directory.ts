@@ -14,11 +14,14 @@ import {
 } from "@aether/core/internal/delivery/discovery/endpoint";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import { defaultNetwork, listCommonNetworks } from "@aether/core/internal/workloads/spec/container-networks";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { ApplicationNames, isNameThing } from "./application-names.ts";
 import { Zone, type ZoneAccess } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;
+
+type Asker = Pick<Task, "tenant" | "template" | "scope">;
 
 export interface Peer {
   readonly service: string;
@@ -161,7 +164,24 @@ export class Directory {
   }
 
   /** The services that a task reaches without `uses`: those of its peer group, and in the private network those of its application. */
-  peersOf(task: Pick<Task, "tenant" | "template" | "scope">): readonly Peer[] {
+  peersOf(task: Asker): readonly Peer[] {
+    return this.#familyOf(task).filter(({ service }) => this.#sharesNetwork(task, service));
+  }
+
+  /** Whether only the key `networks` keeps the task from this service. */
+  isOnOtherNetwork(task: Asker, id: string): boolean {
+    return this.#familyOf(task).some(({ service }) => service === id) && !this.#sharesNetwork(task, id);
+  }
+
+  /** As in the address's groups, only the default network reaches beyond an application. */
+  #sharesNetwork({ template, scope }: Asker, service: string): boolean {
+    const common = listCommonNetworks(template.container?.networks, this.addressOf(service, null)?.networks);
+    if (common.includes(defaultNetwork)) return true;
+    const application = scope === undefined ? undefined : this.#names.applicationOf(scope);
+    return common.length > 0 && application === this.#names.serviceOf(service)?.application;
+  }
+
+  #familyOf(task: Asker): readonly Peer[] {
     const ofGroup = this.#peersInGroup(task);
     const application = this.hasApplicationPeers && task.scope !== undefined ? this.#names.applicationOf(task.scope) : undefined;
     if (application === undefined) return ofGroup;

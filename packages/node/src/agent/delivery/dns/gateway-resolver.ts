@@ -41,6 +41,7 @@ export function answerAtGateway(options: GatewayOptions): Answer {
   const refusingAnswer = (task: Task, query: Query, name: string): Buffer | undefined => {
     const service = directory.names.resolve(task.scope, name);
     if (service === undefined || directory.addressOf(service, task.tenant) === undefined) return undefined;
+    if (directory.isOnOtherNetwork(task, service)) return undefined;
     // A service that it does reach has no ready instance.
     const isOwn = task.workload === service || task.scope === service;
     if (isOwn || [...reachedBy(task).values()].includes(service)) return undefined;

@@ -1,5 +1,4 @@
 /** The node's DNS resolver: the addresses at which it listens, and which tenant and application ask at each. See docs/internals/delivery/names.md. */
-import { createHmac } from "node:crypto";
 import { mkdirSync, rmSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";
@@ -24,6 +23,7 @@ import {
   renderResolvConf,
   serversBeyondLoopback,
 } from "./resolv-conf.ts";
+import { addToLoopback, commonContainerHost, containerHost, loopbackHost, removeFromLoopback } from "./resolver-hosts.ts";
 import { ScopeHosts, scopeKeyOf } from "./scope-hosts.ts";
 import type { Zone } from "./zone.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
@@ -145,7 +145,7 @@ export class NodeResolver {
       const listening = this.#listeners.get(host);
       this.#listeners.delete(host);
       (await listening?.catch(() => undefined))?.close();
-      if (!isLoopback(host)) await failureMessage(runTool("ip", ["address", "delete", `${host}/32`, "dev", "lo"]));
+      if (!isLoopback(host)) await removeFromLoopback(host);
       this.#scopeHosts.release(host);
     }
   }
@@ -172,7 +172,10 @@ export class NodeResolver {
 
   /** Moves off port 53 if a task wants it: the task could not bind that port on all addresses while the agent has it on one. */
   #leavePortTo(tasks: readonly Task[]): void {
-    if (this.#port !== dnsPort || !tasks.some(({ template }) => template.ports.some(({ host }) => host === dnsPort))) return;
+    // A container's port is published only at the node's address.
+    const wantsPort = ({ template }: Task) =>
+      template.kind !== "container" && template.ports.some(({ host }) => host === dnsPort);
+    if (this.#port !== dnsPort || !tasks.some(wantsPort)) return;
     this.#port = unprivilegedDnsPort;
     this.#options.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
   }
@@ -180,7 +183,7 @@ export class NodeResolver {
   /** Serves a process or a virtual machine. Each tenant and each scope has a loopback address, so the address that is asked tells who asks. */
   async #onLoopback(task: Task, scope: string | undefined): Promise<TaskResolver> {
     const { tenant } = task;
-    const hostFor = (purpose: string): string => `127.${this.#octets(purpose).join(".")}`;
+    const hostFor = (purpose: string): string => loopbackHost(this.#options.key, purpose);
     const key = scopeKeyOf(task, scope);
     const isFree = async (candidate: string): Promise<boolean> => !this.#listeners.has(candidate);
     const host = key === undefined ? hostFor(`tenant ${tenant ?? ""}`) : await this.#scopeHosts.hostOf(key, hostFor, isFree);
@@ -205,11 +208,8 @@ export class NodeResolver {
 
   /** Containers reach a link-local address of the node through their gateway. Clouds have theirs in 169.254.169.0/24 and above. */
   async #forContainers(task: Task, scope: string | undefined): Promise<TaskResolver> {
-    const hostFor = (purpose: string): string => {
-      const [a, b] = this.#octets(purpose);
-      return `169.254.${32 + (a % 128)}.${b}`;
-    };
-    const common = hostFor("containers");
+    const hostFor = (purpose: string): string => containerHost(this.#options.key, purpose);
+    const common = commonContainerHost(this.#options.key);
     const key = scopeKeyOf(task, scope);
     const claim = async (candidate: string): Promise<boolean> => candidate !== common && (await addToLoopback(candidate));
     const host = key === undefined ? common : await this.#scopeHosts.hostOf(key, hostFor, claim);
@@ -285,13 +285,6 @@ export class NodeResolver {
     return listening;
   }
 
-  /** Three parts of an IPv4 address, each from 1 to 254. They are always the same for this agent's key and this purpose. */
-  #octets(purpose: string): readonly [number, number, number] {
-    const digest = createHmac("sha256", this.#options.key).update(`aether/resolver/${purpose}`).digest();
-    const octet = (at: number): number => 1 + (digest.readUInt16BE(2 * at) % 254);
-    return [octet(0), octet(1), octet(2)];
-  }
-
   #write(name: string, text: string): string {
     const path = join(this.#options.folder.path, "names", name);
     mkdirSync(join(this.#options.folder.path, "names"), { recursive: true });
@@ -322,13 +315,6 @@ export const hasInterface = ({ network }: Task): boolean => network !== undefine
 
 const fileNameOf = ({ tenant, template }: Task, scope: string | undefined): string =>
   [template.kind === "vm" ? "qemu" : "resolv", tenant ?? "", scope ?? [], "conf"].flat().join(".");
-
-/** Resolves with false if the computer has that address already. */
-async function addToLoopback(host: string): Promise<boolean> {
-  const failure = await failureMessage(runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]));
-  if (failure !== null && !/File exists|already assigned/.test(failure)) throw new Error(failure);
-  return failure === null;
-}
 
 /** Returns a text that changes when the file is written or replaced. */
 export function readFileStamp(path: string): string {

@@ -133,6 +133,12 @@ describe("the resolver at the gateway", () => {
     expect(await ask(partner, "billing")).toBe("unknown");
   });
 
+  it("knows no service of the asker's application that is on another network", async () => {
+    const { ask, directory } = await start("enforcing", ready);
+    directory.take({ whole: false, things: { "service-address/db": serviceRow("db", { networks: ["back"] }) }, removed: [] });
+    expect(await ask(web, "db")).toBe("unknown");
+  });
+
   it("shows another tenant's service only with a grant", async () => {
     const askAll = async (sharedWith: readonly string[]) => {
       const { ask } = await start("enforcing", ready, sharedWith);

@@ -1,9 +1,10 @@
 /**
  * Keeps tenants' processes and QEMU machines from the resolvers and lasting addresses of others. All agents of a computer share
- * one table, which stays until the next boot: it refuses every such address to tenants' groups, and each agent lists what is theirs.
+ * one table, which stays until a node leaves: it refuses every such address to tenants' groups, and each agent lists what is theirs.
  */
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
+import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { isConfined, tenantUids } from "../../workloads/runtime/confinement.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
@@ -43,6 +44,14 @@ flush chain ${table} output
 add rule ${table} output meta skgid . ip daddr @allowed return
 ${rule} ip daddr 240.0.0.0/5 dnat to :1
 ${rule} ip daddr { 127.1.0.0-127.255.255.255, 169.254.32.0-169.254.159.255 } th dport @dns dnat to :1`;
+}
+
+/** For a node that leaves. The table stays while a process of some tenant runs, which is then another agent's. */
+export async function clearTenantFilter(): Promise<void> {
+  if (process.getuid?.() !== 0) return;
+  const groupOf = (pid: string): number => Number(/^Gid:\s+(\d+)/m.exec(textIn(`/proc/${pid}/status`))?.[1]);
+  const isTenants = (group: number): boolean => group >= tenantUids.from && group <= tenantUids.to;
+  if (!namesIn("/proc", /^\d+$/).map(groupOf).some(isTenants)) await nft(`delete table ${table}`);
 }
 
 /** A firewall that is reloaded may flush all tables. Another agent of this computer may then have made this one, without these tasks. */

@@ -33,6 +33,7 @@ export interface RoutedAddress {
   readonly callers: readonly string[];
   readonly forwards: readonly RoutedForward[];
   readonly instances: readonly string[];
+  readonly unready?: readonly string[];
 }
 
 export interface NetworkEnvironment {

@@ -231,8 +231,9 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
     const elements = declared.map((nodePort) => `${nodePort.host} . ${portText(nodePort)} : ${nodePort.address}`);
     return ruleWith(elements, (map) => `ct mark ${markOf(task)} dnat ip to ${destination} map ${map}`);
   });
-  // The kernel routes nothing from a loopback address to another interface.
-  const isForThisNode = "ip daddr != 127.0.0.0/8 ip daddr != 240.0.0.0/5 fib daddr type local";
+  // The kernel routes nothing from a loopback address to another interface. The agent's resolver keeps its ports at its own addresses.
+  const spared = ["127.0.0.0/8", lastingRange, plan.settings.range, "169.254.32.0-169.254.159.255"];
+  const isForThisNode = `${spared.map((addresses) => `ip daddr != ${addresses}`).join(" ")} fib daddr type local`;
   const toInstance = (map: string): string => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`;
   return [
     ...ruleWith(mapPorts("published"), toInstance),
@@ -240,6 +241,9 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
       ruleWith(mapPorts("allowed"), (map) => `ip saddr ${subnet} ${toInstance(map)}`),
     ),
     ...toPrivateAddress,
+    ...withInterface.flatMap(({ address, ranges = [] }) =>
+      ranges.map(({ protocol, first, last }) => `${isForThisNode} ${protocol} dport ${first}-${last} dnat ip to ${address}`),
+    ),
   ];
 }
 

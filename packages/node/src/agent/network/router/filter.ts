@@ -134,6 +134,7 @@ function outsideRules({ settings, instances }: NetworkPlan, environment: HostEnv
     ...filterVersion(4, settings.blocked).map((blocked) => `${callee} ${blocked} ${refuse("blocked")}`),
     ...ruleWith(hostAddresses, (host) => host).flatMap((host) => [
       ...ruleWith(publicPorts, (ports) => `${callee} ${host} ${calleePort} ${ports} accept`),
+      ...instances.flatMap(listRangeMatches).map((range) => `${callee} ${host} ${range} accept`),
       `${callee} ${host} ${refuse("node-service")}`,
     ]),
     `oifname "${uplinkInterface}" accept`,
@@ -154,6 +155,7 @@ function calleeRules(instance: PlannedInstance, { own, settings, allowFrom }: Ne
     ...admissions.flatMap((admission) => admissionRules(instance, admission)),
     ...acceptAtAnyPort(instance, `${caller} { ${own.agent}, ${instance.address} }`),
     ...acceptAt(published, `${caller} != 0.0.0.0`),
+    ...listRangeMatches(instance).map((range) => `${range} accept`),
     // A wide subnet, such as 10.0.0.0/8, must not open the port to the instances in the range.
     ...filterVersion(4, allowFrom).flatMap((subnet) => acceptAt(allowed, `${caller} != ${settings.range} ${caller} ${subnet}`)),
     ...admissions.map(({ from }) => `${caller} @${groupSet(from)} ${refuse("port-not-declared")}`),
@@ -162,6 +164,9 @@ function calleeRules(instance: PlannedInstance, { own, settings, allowFrom }: Ne
     "drop",
   ];
 }
+
+const listRangeMatches = ({ ranges = [] }: PlannedInstance): readonly string[] =>
+  ranges.map(({ protocol, first, last }) => `meta l4proto ${protocol} ct original proto-dst ${first}-${last}`);
 
 function admissionRules(instance: PlannedInstance, { from, access }: Admission): readonly string[] {
   const member = `${caller} @${groupSet(from)}`;

@@ -52,10 +52,12 @@ function portTranslations({ address, link, host, ports }: PlannedInstance): read
 
 /** Each side, a release, takes its weight's share of the connections that the sides before it have left. */
 function lastingRules(
-  { host, forwards, instances }: LastingAddress,
+  { host, forwards, instances, unready = [] }: LastingAddress,
   onHost: ReadonlyMap<string, PlannedInstance>,
   guests: readonly string[],
 ): readonly string[] {
+  const starting = filterVersion(4, unready).filter((address) => !onHost.has(address));
+  if (starting.length > 0) return [`ip daddr ${host} dnat to ${chooseAmong(starting)}`];
   // A connection is translated only once here, so one to a task on this host goes straight to the node's port.
   const targetOf = (instance: HostPort): string => `${onHost.get(instance.host)?.host ?? instance.host} . ${instance.port}`;
   const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides }) => {

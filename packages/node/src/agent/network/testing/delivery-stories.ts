@@ -238,6 +238,39 @@ await agent.names.check();
 assert.deepEqual([await fetchIn("front", lasting), held.exitCode], [own.agent, null]);
 held.kill();
 
+// A service with `networks` is reached before it is ready, at any port and over UDP, but not from another network.
+const { "endpoint/api.0.1": _endpoint, ...withoutEndpoint } = things;
+async function setApi(networks: readonly string[], viewThings: typeof withoutEndpoint): Promise<void> {
+  agent.names.obey({ ...orders, view: { ...orders.view, things: viewThings } });
+  const changed = { "service-address/api": { ...rows["service-address/api"], networks } };
+  agent.names.take({ whole: false, things: changed, removed: ["endpoint/next.0.1"] });
+  await agent.names.check();
+}
+const everyPort = [`tcp:${lasting}:5432`, `tcp:${lasting}:9000`, `udp:${lasting}:9000`];
+await setApi(["default"], withoutEndpoint);
+assert.deepEqual(await call("front", ...everyPort), [front.address, front.address, front.address]);
+assert.deepEqual(await call("other", `tcp:${lasting}:9000`), ["refused"]);
+await setApi(["default"], things);
+
+// A published range is one rule. It takes nothing from the resolver, whose port lies in it.
+const media = { name: "media", protocol: "udp", host: 8_000, through: 20_000 } as const;
+await new Programs().run(["ip", "address", "replace", "192.0.2.1/32", "dev", "lo"]);
+await agent.network.attach(
+  {
+    ...onHost,
+    placement: "api.0.1",
+    workload: "api",
+    link: "veth",
+    declaredPorts: [...ports.map(({ name, protocol, port }) => ({ name, protocol, to: port })), media],
+    ports: { web: 8_080, sql: 5_432, log: 5_432, media: 8_000 },
+    published: { media: 8_000 },
+  },
+  { kind: "veth" },
+);
+assert.deepEqual(await call("host", "udp:192.0.2.1:9000"), ["192.0.2.1"]);
+assert.equal(await resolve("front", "api"), lasting);
+assert.ok((await new Programs().run(["nft", "list", "ruleset"])).length < 20_000);
+
 // Both proxies call from the entrance's address.
 for (const proxy of (await haproxyObstacle()) === null ? (["builtin", "haproxy"] as const) : (["builtin"] as const)) {
   const rig = new Rig({ address: "127.0.0.1", httpPort: 80, httpsPort: 443, proxy }, agent.network);

@@ -25,5 +25,6 @@ export function findReceiver(plan: NetworkPlan, { from, to, port }: Packet): Pla
   const declared = callee.ports.find((each) => each.protocol === "tcp" && [each.port, ...each.aliases].includes(port));
   const isOpen = { "any-port": true, "declared-ports": declared !== undefined, "routed-ports": declared?.isRouted === true };
   const admits = admissionsOf(callee.groups).some((each) => isOpen[each.access] && plan.sets[each.from]?.includes(from) === true);
-  return admits || declared?.published !== undefined ? callee : undefined;
+  const isInRange = callee.ranges?.some(({ protocol, first, last }) => protocol === "tcp" && port >= first && port <= last);
+  return admits || declared?.published !== undefined || isInRange === true ? callee : undefined;
 }

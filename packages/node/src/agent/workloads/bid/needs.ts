@@ -5,10 +5,10 @@
 import { stat } from "node:fs/promises";
 import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
-import { portKey } from "@aether/core/internal/workloads/spec/needs";
+import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
 import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../../ports.ts";
-import { lackOfPort } from "../resources/addresses.ts";
+import { lackOfPublishedPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
 import type { Runtimes } from "../runtime/list.ts";
@@ -127,10 +127,9 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       return readSecret(what) === "" ? `the file secrets/${what} is empty` : null;
     case "port": {
       // The leader knows the fixed ports of placements, and when they come free.
-      const isOurs = tasks.some(({ template }) =>
-        template.ports.some(({ host = 0, protocol }) => portKey(host, protocol) === what),
-      );
-      const lack = isOurs ? null : await lackOfPort(Number(first), second);
+      const isOurs = tasks.some(({ template }) => fixedPortKeys(template.ports).some((key) => portsOverlap(key, what)));
+      const lack = isOurs ? null : await lackOfPublishedPort(what);
+      if (first.includes("-")) return lack;
       // A port that a tenant's process has taken without owning it counts as free: that process is evicted when the owner starts.
       return lack === null || (await findSquatters(Number(first), second, tasks)).length > 0 ? null : lack;
     }

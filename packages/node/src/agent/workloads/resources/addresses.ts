@@ -12,12 +12,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { fixedPortKey, fixedPortKeys, parsePortKey, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
 import { dynamicPorts, portKey } from "@aether/core/internal/workloads/spec/needs";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { PortHolds, PortUser } from "./port-holds.ts";
 
 const picksMax = 200;
+const dnsPort = 53;
+const firstEphemeralPort = 32_768;
 
 /** This machine's address on its route to the first of these members that has one. Connecting a UDP socket sends nothing. */
 export async function addressTowards(members: readonly string[]): Promise<string> {
@@ -37,16 +41,39 @@ export async function addressTowards(members: readonly string[]): Promise<string
 }
 
 /** Why a workload could not listen there, or null. Other agents of this computer may be trying the same port at this moment. */
-export async function lackOfPort(port: number, protocol: string, tries = 3): Promise<string | null> {
-  const socket = protocol === "udp" ? createSocket("udp4").bind(port) : createServer().listen(port);
+export async function lackOfPort(port: number, protocol: string, tries = 3, host?: string): Promise<string | null> {
+  const socket = protocol === "udp" ? createSocket("udp4").bind(port, host) : createServer().listen(port, host);
   const code = await once(socket, "listening").then(
     () => null,
     (error: NodeJS.ErrnoException) => error.code,
   );
   socket.close();
   if (code === null) return null;
-  if (tries > 1) return sleep(randomInt(2, 12)).then(() => lackOfPort(port, protocol, tries - 1));
+  if (tries > 1) return sleep(randomInt(2, 12)).then(() => lackOfPort(port, protocol, tries - 1, host));
   return `port ${portKey(port, protocol)} ${code === "EACCES" ? "needs an agent that runs as root" : "is in use"}`;
+}
+
+/**
+ * The same for a fixed port or range, such as "53/udp", that is published at the node's address. The agent's resolver and systemd-resolved
+ * have port 53 at addresses of their own, where they are in nobody's way. A DNS server that would be also answers at 127.0.0.1.
+ */
+export async function lackOfPublishedPort(key: string): Promise<string | null> {
+  const { first, last, protocol } = parsePortKey(key);
+  if (first === last) return lackOfPort(first, protocol, undefined, first === dnsPort ? "127.0.0.1" : undefined);
+  const taken = listOpenPorts(protocol).find((port) => port >= first && port <= last);
+  return taken === undefined ? null : `port ${portKey(taken, protocol)} is in use`;
+}
+
+async function lackOfFixedPort(kind: Template["kind"], port: Template["ports"][number]): Promise<string | null> {
+  if (port.host === undefined) return null;
+  return kind === "container" ? lackOfPublishedPort(fixedPortKey(port) ?? "") : lackOfPort(port.host, port.protocol);
+}
+
+/** Those at which a program listens on all addresses, from proc_net(5). A UDP socket at an ephemeral port is some client's. */
+function listOpenPorts(protocol: "tcp" | "udp"): readonly number[] {
+  const sockets = textIn(`/proc/net/${protocol}`) + textIn(`/proc/net/${protocol}6`);
+  const ports = Array.from(sockets.matchAll(/: 0+:(\w{4}) 0+:0000 (?:0A|07) /g), ([, hex = ""]) => Number.parseInt(hex, 16));
+  return ports.filter((port) => protocol === "tcp" || port < firstEphemeralPort);
 }
 
 /** Stands for the task's id in the claim on a port that no task has, but that is still held (port-holds.ts). */
@@ -58,6 +85,7 @@ const nobody = "";
  */
 export class PortClaims {
   readonly #claims = new Map<number, { id: string; readonly server: Server }>();
+  readonly #ranges = new Map<string, readonly string[]>();
   readonly #holds: PortHolds | undefined;
   readonly #draw: () => number;
 
@@ -82,22 +110,37 @@ export class PortClaims {
    * Gives the task a number for each port of its template. It keeps those of `before` that are still free, and holds those that it gives up.
    * A port with `host` is fixed at that number; if it cannot be had, this throws. `user` says whose the ports are.
    */
-  async assign(id: string, { ports, vm }: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
+  async assign(id: string, { kind, ports, vm }: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
     // A bridged machine has its ports at its own address.
     if (vm?.network !== undefined) return {};
     const assigned: Record<string, number> = {};
-    for (const { name, protocol, host } of ports) {
+    this.#keepRanges(id, ports);
+    for (const port of ports) {
+      const { name, protocol, host } = port;
       const kept = Object.hasOwn(before, name) ? before[name] : undefined;
       const holdObstacle = host === undefined || host === kept ? null : user && this.#holds?.obstacle(user, host);
-      const whyUnavailable = holdObstacle ?? (host === undefined ? null : await lackOfPort(host, protocol));
+      const whyUnavailable = holdObstacle ?? (await lackOfFixedPort(kind, port));
       if (whyUnavailable !== null) throw new Error(whyUnavailable);
       const isKept = kept !== undefined && this.#claims.get(kept)?.id === id && (await lackOfPort(kept, protocol)) === null;
       const own = (user && this.#holds?.ownedBy(user, name)) ?? [];
       assigned[name] = host ?? (isKept ? kept : await this.#pick(id, protocol, own));
     }
     if (user) await this.hold(user, Object.fromEntries(Object.entries(before).filter(([name, port]) => assigned[name] !== port)));
-    this.release(id, Object.values(assigned));
+    this.#releaseClaims(id, Object.values(assigned));
     return assigned;
+  }
+
+  /** For a task of an earlier agent. */
+  async adopt({ id, ports, template }: Task): Promise<void> {
+    this.#keepRanges(id, template.ports);
+    for (const port of Object.values(ports)) await this.claim(id, port);
+  }
+
+  /** Keeps the dynamic ports of other tasks out of this one's ranges, to which the kernel would send their traffic. */
+  #keepRanges(id: string, ports: Template["ports"]): void {
+    const ranges = fixedPortKeys(ports.filter(({ through }) => through !== undefined));
+    if (ranges.length > 0) this.#ranges.set(id, ranges);
+    else this.#ranges.delete(id);
   }
 
   /** Returns false if the port is claimed already, by this agent or another. */
@@ -120,7 +163,12 @@ export class PortClaims {
     if (this.#holds?.confirm(horizon) === true) this.release(nobody);
   }
 
-  release(id: string, except: readonly number[] = []): void {
+  release(id: string): void {
+    this.#ranges.delete(id);
+    this.#releaseClaims(id, []);
+  }
+
+  #releaseClaims(id: string, except: readonly number[]): void {
     for (const [port, claim] of this.#claims) {
       if (claim.id !== id || except.includes(port)) continue;
       claim.id = nobody;
@@ -141,6 +189,7 @@ export class PortClaims {
     for (let picks = 0; picks < picksMax; picks++) {
       const port = this.#draw();
       if (this.#holds?.has(port) === true) continue;
+      if ([...this.#ranges.values()].flat().some((range) => portsOverlap(range, portKey(port, protocol)))) continue;
       if ((await this.claim(id, port)) && (await lackOfPort(port, protocol, 1)) === null) return port;
     }
     const held = this.#holds?.ports.length ?? 0;

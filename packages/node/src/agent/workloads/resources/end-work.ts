@@ -2,6 +2,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { clearAddresses } from "../../delivery/addresses/kernel.ts";
+import { clearResolverHosts } from "../../delivery/dns/resolver-hosts.ts";
+import { clearTenantFilter, isFiltered } from "../../delivery/dns/tenant-filter.ts";
+import { namesIn } from "../../monitoring/telemetry/reading.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { certificatesFile, passwordsFile, type AgentFolder } from "../../folder.ts";
@@ -10,12 +13,13 @@ import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
+import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord } from "../tasks/ports.ts";
 import { TaskStore } from "./task-store.ts";
 
 const graceMsMax = { halt: 60_000, remove: 10_000, kill: 0 };
 
-/** After `halt` the next agent starts them again. `remove` and `kill` also delete their folders. */
+/** After `halt` the next agent starts them again. `remove` and `kill` also delete their folders, images and networks. */
 export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax): Promise<void> {
   const store = new TaskStore(folder);
   const runtimes = new Runtimes(folder.path);
@@ -41,6 +45,11 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   // A container that could not be stopped must keep its filter, so this comes after the errors above.
   await clearPrivatePorts(folder.path);
   if (networkFolder(folder.path).exists) await (await import("../../network/open.ts")).clearNetwork(folder.path);
+  if (how !== "halt")
+    await clearHost(
+      folder,
+      records.flatMap(({ task }) => task ?? []),
+    );
   const kept = [
     store.path,
     join(folder.path, "artifacts"),
@@ -48,4 +57,14 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
     join(folder.path, passwordsFile),
   ];
   if (how !== "halt") for (const path of kept.filter(existsSync)) await removeTree(path);
+}
+
+/** What a halt leaves for the next agent. */
+async function clearHost(folder: AgentFolder, tasks: readonly Task[]): Promise<void> {
+  const identity = await folder.readIdentity().catch(() => null);
+  const key = identity === null ? undefined : await folder.keyOf(identity).catch(() => undefined);
+  await clearResolverHosts(key, tasks);
+  await (await import("../runtime/container/clear-engines.ts")).clearEngines(folder.path);
+  if (tasks.some(isFiltered) || namesIn(join(folder.path, "names"), /^(?:resolv|qemu)\.[^.]/).length > 0)
+    await clearTenantFilter();
 }

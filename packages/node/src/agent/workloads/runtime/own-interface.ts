@@ -34,7 +34,12 @@ export function hasLowPort(task: Task): boolean {
 }
 
 /** The names in a container's /etc/hosts. An engine adds the container's own only for a network that it has made. */
-export function listHostEntries({ network, hosts = {}, workload, slot }: Task): readonly string[] {
+export function listHostEntries({ network, hosts = {}, workload, slot, host, template }: Task): readonly string[] {
   const own = network?.link === "veth" ? { [`${workload}-${slot}`.slice(0, 64)]: network.address } : {};
-  return Object.entries({ ...own, ...hosts }).map(([name, address]) => `${name}:${address}`);
+  const entries = { ...own, ...hosts, ...template.container?.extraHosts };
+  return Object.entries(entries).map(([name, address]) => `${name}:${address === "node" ? host : address}`);
 }
+
+/** The DNS servers of a container. */
+export const listNameservers = ({ template, resolver }: Task): readonly string[] =>
+  template.container?.nameservers ?? resolver?.nameservers ?? [];

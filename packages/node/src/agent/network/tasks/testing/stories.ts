@@ -13,6 +13,7 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { emptyView } from "../../../link/view.ts";
 import type { View } from "../../../ports.ts";
 import { ownVariables } from "../../../workloads/resources/environment.ts";
+import { clearEngines } from "../../../workloads/runtime/container/clear-engines.ts";
 import { Runtimes } from "../../../workloads/runtime/list.ts";
 import { macAddress } from "../../../workloads/runtime/mac-address.ts";
 import type { Inputs, Task } from "../../../workloads/runtime/runtime.ts";
@@ -176,12 +177,21 @@ async function containers(): Promise<void> {
   const resolver = { address: "10.112.0.1:53", nameservers: ["10.112.0.1"], files: {} };
   const changes = { artifacts: { [image.digest]: "/payload/image.tar" }, resolver, hosts: { db: "240.0.0.5" } };
   const resources = { cpuMillis: 900, memoryBytes: 32 * 2 ** 20, diskBytes: 0 };
-  const server = await runAndAdopt({ kind: "container", image, resources }, changes);
+  const container = { extraHosts: { gateway: "node" } };
+  const server = await runAndAdopt({ kind: "container", image, resources, container }, changes);
   const files = await exec(server, "busybox hostname; cat /etc/hosts /etc/resolv.conf");
   for (const line of [/^server-0$/m, /^10.112.1.10\s+server-0/m, /^240.0.0.5\s+db/m, /^nameserver 10.112.0.1$/m])
     assert.match(files, line);
+  assert.match(files, /^192.0.2.1\s+gateway/m);
   await remove(server);
-  assert.equal(sh(`${process.env["AETHER_CONTAINER_ENGINE"]} ps -aq`), "");
+  const engine = process.env["AETHER_CONTAINER_ENGINE"];
+  assert.equal(sh(`${engine} ps -aq`), "");
+
+  // A node that leaves takes along what it has made in the engine, and nothing else.
+  sh(`${engine} network create aether_default`);
+  await clearEngines(dataDir);
+  assert.equal(sh(`${engine} images -q; ${engine} network ls --format '{{.Name}}' | grep aether`), "aether_default");
+  assert.doesNotMatch(sh("iptables -S 2>&1; nft list ruleset"), /aether-published/);
 }
 
 /** One container has all host access and no limits. It calls a service of its application, which has an interface. */

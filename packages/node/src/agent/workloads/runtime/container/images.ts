@@ -84,6 +84,14 @@ export class Images {
     }
   }
 
+  /** Removes the images that this agent has loaded, and all records. An image that some container still has stays in the store. */
+  async removeAll(): Promise<void> {
+    const records = namesIn(this.#folder, /./).flatMap((name) => recordIn(join(this.#folder, name)) ?? []);
+    for (const id of new Set(records.flatMap((record) => (record.isOurs ? record.id : []))))
+      await failureMessage(this.#store.remove(id));
+    await rm(this.#folder, { recursive: true, force: true });
+  }
+
   async #load(task: ImageUser, signal: AbortSignal): Promise<string> {
     const before = await this.#store.listIds();
     const id = await this.#fetch(task, signal);

@@ -1,4 +1,4 @@
-/** podman's networks: an isolated one with NAT for each tenant, and one on the bridge of each VLAN. They are never removed. */
+/** podman's networks: an isolated one with NAT for each tenant, and one on the bridge of each VLAN. They stay until the node leaves. */
 import { isIPv6 } from "node:net";
 import type { Task } from "../runtime.ts";
 import { tolerate } from "../tool.ts";

@@ -10,7 +10,7 @@ import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { listBinds, type Bind } from "./binds.ts";
 import { pidsMax } from "./engine.ts";
-import { hasLowPort, hasOwnInterface, listHostEntries } from "../own-interface.ts";
+import { hasLowPort, hasOwnInterface, listHostEntries, listNameservers } from "../own-interface.ts";
 import { precedenceOf, tmpfsBytesOf, usualOomScore } from "../contention.ts";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
@@ -50,13 +50,13 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
     ...(oomScore === usualOomScore ? [] : [`--oom-score-adj=${oomScore}`]),
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
-    ...(task.resolver?.nameservers ?? []).map((server) => `--dns=${server}`),
+    ...listNameservers(task).map((server) => `--dns=${server}`),
     ...listHostEntries(task).map((entry) => `--add-host=${entry}`),
     // With an interface it listens at its natural ports, whatever its user. Docker allows that by itself.
     ...(hasOwnInterface(task) && hasLowPort(task) ? ["--sysctl=net.ipv4.ip_unprivileged_port_start=0"] : []),
-    ...(hasOwnInterface(task) || isOnHost ? [] : ports).map(({ name, to, protocol }) => {
-      const port = task.ports[name];
-      return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;
+    ...(hasOwnInterface(task) || isOnHost ? [] : ports).map(({ name, to, through, protocol }) => {
+      const port = through === undefined ? task.ports[name] : `${task.ports[name]}-${through}`;
+      return `--publish=${host}:${port}:${through === undefined ? (to ?? port) : port}/${protocol === "udp" ? "udp" : "tcp"}`;
     }),
     ...containerOptions(task),
     ...listBinds(task, inputs).map(bindOption),

@@ -10,7 +10,7 @@ import { natName } from "../networks.ts";
 import { taskArguments } from "../podman.ts";
 import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
-import { hasOwnInterface, listHostEntries } from "../../own-interface.ts";
+import { hasOwnInterface, listHostEntries, listNameservers } from "../../own-interface.ts";
 import { holderName } from "./holder.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { precedenceOf, tmpfsBytesOf } from "../../contention.ts";
@@ -70,13 +70,16 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
 
 /** For a container in Docker's own network. Docker refuses all of this for one that shares a holder's. */
 function buildNetwork(task: Task): { readonly config: object; readonly host: object } {
-  const names = { Dns: task.resolver?.nameservers ?? [], ExtraHosts: listHostEntries(task) };
+  const names = { Dns: listNameservers(task), ExtraHosts: listHostEntries(task) };
   if (task.template.container?.hostNetwork === true) return { config: {}, host: { NetworkMode: "host", ...names } };
-  const published = task.template.ports.map(({ name, to, protocol }) => ({
-    key: portKey(to ?? task.ports[name] ?? 0, protocol),
-    HostIp: task.host,
-    HostPort: String(task.ports[name]),
-  }));
+  const published = task.template.ports.flatMap(({ name, to, through, protocol }) => {
+    const first = task.ports[name] ?? 0;
+    return Array.from({ length: (through ?? first) - first + 1 }, (_, offset) => ({
+      key: portKey((to ?? first) + offset, protocol),
+      HostIp: task.host,
+      HostPort: String(first + offset),
+    }));
+  });
   return {
     config: {
       Hostname: `${task.workload}-${task.slot}`.slice(0, 64),

@@ -5,7 +5,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { listHostEntries } from "../../own-interface.ts";
+import { listHostEntries, listNameservers } from "../../own-interface.ts";
 import type { Task } from "../../runtime.ts";
 import { toolEnvironment } from "../../tool.ts";
 import { containerName } from "../podman.ts";
@@ -35,6 +35,11 @@ export async function removeHolder(task: Task): Promise<void> {
   await docker("DELETE", `/containers/${holderName(task)}?force=1`).catch(ifStatus(404));
 }
 
+/** Docker refuses while another agent's holder has it. */
+export async function removeHolderImage(): Promise<void> {
+  await docker("DELETE", `/images/${image}`).catch(ifStatus(404));
+}
+
 /** It asks each time, because `docker image prune` removes an image that is idle. */
 async function importImage(): Promise<void> {
   if ((await inspect(`/images/${image}/json`).catch(ifStatus(404))) !== null) return;
@@ -57,7 +62,7 @@ const buildConfig = (task: Task): object => ({
   StopSignal: "SIGKILL",
   HostConfig: {
     NetworkMode: "none",
-    Dns: task.resolver?.nameservers ?? [],
+    Dns: listNameservers(task),
     ExtraHosts: listHostEntries(task),
     RestartPolicy: { Name: "no" },
     LogConfig: { Type: "none" },

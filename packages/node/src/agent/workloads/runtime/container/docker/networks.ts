@@ -1,4 +1,4 @@
-/** Docker's networks: a bridge with NAT for each tenant, which Docker keeps apart from all others. They are never removed. */
+/** Docker's networks: a bridge with NAT for each tenant, which Docker keeps apart from all others. They stay until the node leaves. */
 import { natName } from "../networks.ts";
 import { docker, ifStatus, inspect } from "./api.ts";
 

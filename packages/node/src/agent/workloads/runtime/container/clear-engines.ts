@@ -1,0 +1,39 @@
+/**
+ * Removes what an agent has made in podman and Docker, once its containers are gone. Nothing is forced, so an image or a network stays while
+ * a container of another agent, or of the host's owner, uses it.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { failureMessage } from "../tool.ts";
+import { docker, inspect } from "./docker/api.ts";
+import { removeHolderImage } from "./docker/holder.ts";
+import { dockerImages } from "./docker/images.ts";
+import { Images } from "./images.ts";
+import { podmanImages } from "./podman-images.ts";
+import { podman } from "./podman.ts";
+import { removePublishedPortsRule } from "./published-ports.ts";
+
+/** The names of networks.ts. Compose calls the network of a project "aether" `aether_default`. */
+const isOwnNetwork = (name: string): boolean => /^aether(?:\.[a-z][a-z0-9-]*|-vlan\d+)?$/.test(name);
+
+/** Never rejects: an engine that is gone must not keep a node from leaving. It asks no engine that the agent has not used. */
+export async function clearEngines(dataDir: string): Promise<void> {
+  const hasUsed = (...folders: readonly string[]): boolean => folders.some((folder) => existsSync(join(dataDir, folder)));
+  if (hasUsed(podmanImages.folder, "podman-probe")) await failureMessage(clearPodman(dataDir));
+  if (hasUsed(dockerImages.folder)) await failureMessage(clearDocker(dataDir));
+}
+
+async function clearPodman(dataDir: string): Promise<void> {
+  await new Images(dataDir, podmanImages).removeAll();
+  const names = (await podman("network", "ls", "--format={{.Name}}")).split("\n").filter(isOwnNetwork);
+  let isInUse = false;
+  for (const name of names) if ((await failureMessage(podman("network", "rm", name))) !== null) isInUse = true;
+  if (!isInUse && process.getuid?.() === 0) await removePublishedPortsRule();
+}
+
+async function clearDocker(dataDir: string): Promise<void> {
+  await new Images(dataDir, dockerImages).removeAll();
+  await failureMessage(removeHolderImage());
+  const networks = await inspect<readonly { readonly Name: string }[]>("/networks");
+  for (const { Name } of networks) if (isOwnNetwork(Name)) await failureMessage(docker("DELETE", `/networks/${Name}`));
+}
