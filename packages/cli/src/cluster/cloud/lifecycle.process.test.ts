@@ -2,7 +2,7 @@
  * A cluster's whole life at each vendor: over real HTTP, with real daemons on machines that are made of nothing but their user data. Most of
  * each is waiting until a member counts as lost, so they live in pairs.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import type { Machines } from "@aether/cloud/internal/testing/machines";
 import type { StatusView } from "../cluster/status.ts";
@@ -32,8 +32,13 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
         const healing = readFileSync(there.operator.file, "utf8");
         // Made without it, the cluster heals only if its leader takes the changed file from the log.
         if (name === "hetzner") writeFileSync(there.operator.file, bare(healing));
+        // GCP's cluster has the private network from the start, and AWS's turns it on. Their firewalls lack its port.
+        if (name === "gcp") appendFileSync(there.operator.file, '[network]\nmode = "enforcing"\n');
         const made = await there.bootstrap();
         expect(made.code, made.stderr).toBe(0);
+        expect(made.stderr.includes("opened UDP port 7401")).toBe(name === "gcp");
+        expect(made.stderr.includes("is not encrypted")).toBe(name !== "gcp");
+        if (name === "aws") expect((await there.run("network", "count", "--yes")).stderr).toContain("opened UDP port 7401");
         expect(vendor.living()).toHaveLength(3);
         if (name === "hetzner") {
           writeFileSync(there.operator.file, healing);
