@@ -34,6 +34,7 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
         if (name === "hetzner") writeFileSync(there.operator.file, bare(healing));
         // GCP's cluster has the private network from the start, and AWS's turns it on. Their firewalls lack its port.
         if (name === "gcp") appendFileSync(there.operator.file, '[network]\nmode = "enforcing"\n');
+        if (name === "aws") appendFileSync(there.operator.file, 'security_groups = ["sg-0a1b2c3d"]\n');
         const made = await there.bootstrap();
         expect(made.code, made.stderr).toBe(0);
         expect(made.stderr.includes("opened UDP port 7401")).toBe(name === "gcp");
