@@ -201,6 +201,20 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(await site.reached("peer", allTargets)).toEqual(allTargets);
   });
 
+  it("keep a tenant's instance with an interface from other nodes' unlisted ports while the network only counts", async () => {
+    const network = { mode: "counting", range: "10.112.0.0/12", port: 7401, blocked: [] } as const;
+    await rig.ports.close();
+    // Here the second container stands in for what comes out of the router.
+    await site.run("node", "ip link set podman1 down; ip link set podman1 name aether0 up");
+    rig = new Rig(dataDir, newTable(), [taskAt(26_000, {}, { tenant: "shop", network: { address: "10.89.1.2", link: "veth" } })]);
+    rig.ports.take({ whole: true, things: nodes, removed: [] });
+    rig.endpoints.set("endpoint/own.0.0", { tenant: "shop", host: "192.0.2.3", ports: [{ protocol: "tcp", port: 21_000 }] });
+    rig.obey({ privatePorts: true, network });
+    await rig.ports.check();
+    const allowed = ["tcp:192.0.2.3:21000", "tcp:192.0.2.3:443"];
+    expect(await site.reached("tenantContainer", [...allowed, "tcp:192.0.2.3:22000"])).toEqual(allowed);
+  });
+
   it("leave no table when the last of them is gone", async () => {
     await rig.ports.close();
     rig = new Rig(dataDir, newTable(), [published]);

@@ -23,6 +23,7 @@ import { ownView } from "../../link/view.ts";
 import type { AgentPorts, View } from "../../ports.ts";
 import { tenantIdOf } from "../runtime/confinement.ts";
 import { readContainerSubnets } from "../runtime/container/engine-choice.ts";
+import { hasOwnInterface } from "../runtime/own-interface.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { KnownNodes } from "./node-addresses.ts";
 import type { Port, PortFilter, TenantAccess } from "./rules.ts";
@@ -218,10 +219,14 @@ export class PrivatePorts {
     const endpoints = [...this.#options.endpoints].flatMap(([thing, row]) =>
       endpointsInView.owns(thing) ? [row as EndpointRow] : [],
     );
+    const own = tasks.filter((task) => task.tenant === tenant);
+    // When enforcing, the other nodes close their ports themselves.
+    const routed = this.#settings?.network?.mode === "counting" ? own.filter(hasOwnInterface) : [];
     return {
       gid: tenantIdOf(tenant),
       subnets,
-      localPorts: tasks.filter((task) => task.tenant === tenant).flatMap((task) => listPorts(task, task.template.ports)),
+      addresses: routed.flatMap(({ network }) => network?.address ?? []),
+      localPorts: own.flatMap((task) => listPorts(task, task.template.ports)),
       endpoints: endpoints
         .filter((endpoint) => endpoint.tenant === tenant)
         .flatMap(({ host, ports }) => ports.map(({ protocol, port }) => ({ host, protocol: transportOf(protocol), port }))),

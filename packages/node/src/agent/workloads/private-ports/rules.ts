@@ -15,6 +15,8 @@ export interface TenantAccess {
   readonly gid: number;
   /** Of its containers. */
   readonly subnets: readonly string[];
+  /** Of its instances with an interface in the private network. */
+  readonly addresses: readonly string[];
   readonly localPorts: readonly Port[];
   readonly endpoints: readonly (Port & { readonly host: string })[];
 }
@@ -67,12 +69,17 @@ function preroutingRules(tenants: readonly TenantAccess[]): readonly string[] {
   const ofContainers = tenants.flatMap(({ subnets }, index) =>
     forEachSubnet(subnets, ({ match }, subnet) => `ct state new ${match} saddr ${subnet} jump tenant_${index}`),
   );
+  // What leaves the router for another node's port is masqueraded, and would pass there for this node's own call.
+  const ofRouter = tenants.flatMap(({ addresses }, index) =>
+    addresses.map((address) => `ct state new iifname "${hostInterface}" ip saddr ${address} jump tenant_${index}`),
+  );
   return [
     `type filter hook prerouting priority ${priority}`,
     "iif lo accept",
     "ct direction reply meta l4proto udp accept",
     "ct direction reply ct status snat accept",
     ...ofContainers,
+    ...ofRouter,
     `${isPrivatePort} goto from_nodes`,
     // A neighbour can route a container's own address through this node, and the engines forward that to a published port.
     ...families.map(({ match, version }) => `${match} daddr @containers${version} ct direction original goto from_nodes`),
