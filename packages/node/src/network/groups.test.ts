@@ -1,3 +1,4 @@
+import { services } from "@aether/core/internal/delivery/application/state";
 import { explainAccess } from "@aether/core/internal/network/address/explain";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -94,6 +95,26 @@ describe("a grant", () => {
     await site.deploy(`name = "vault"\n${db('environment = { A = "b" }')}`, undefined, { tenant: "bank" });
     expect(bench.groups("db-r1")).toContain("service:bank/db");
     expect(bench.groups("till")).not.toContain("uses:bank/db");
+  });
+
+  it.each(["is cancelled", "is taken back later"])("stays withdrawn when the release that withdrew it %s", async (ending) => {
+    const bench = await withTenants(new Site());
+    const site = bench.market;
+    const deploy = (more: string) => site.deploy(`name = "vault"\n${db(more)}`, undefined, { tenant: "bank" });
+    await deploy('shared_with = ["shop"]');
+    await site.run("till", { tenant: "shop" }, { uses: ["db"] });
+    await site.pass(20_000);
+    expect(bench.groups("till")).toContain("uses:bank/db");
+    if (ending === "is cancelled") for (const node of ["a1", "a2"]) site.box(node).lacks = { process: "it is full" };
+    await deploy('environment = { A = "b" }');
+    await site.pass(60_000);
+    if (ending === "is cancelled") site.must("RollBackDeployment", "db.2", {});
+    else site.must("RevertService", "db", {});
+    await site.pass(60_000);
+    expect(site.world.get(services, "db")?.row.stable?.spec.template.environment).toEqual({});
+    expect(bench.groups("till")).not.toContain("uses:bank/db");
+    await deploy('shared_with = ["shop"]');
+    expect(bench.groups("till")).toContain("uses:bank/db");
   });
 
   it("cannot be used to catch the traffic for a name that another tenant uses", async () => {

@@ -23,6 +23,7 @@ import type { World } from "../../kernel/world.ts";
 import { chooseCheckRoute, withCheckRoute } from "../release/check-route.ts";
 import type { DeclaredJob } from "../release/job.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
+import { narrowGrant } from "../release/withdrawn-grant.ts";
 import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
 import { level7ReleaseKeys, routePortFault } from "../release/route-ports.ts";
@@ -324,6 +325,9 @@ function serviceEvents(
   if (row !== undefined && !hasSize(row, size)) events.push(ServiceScaled.of(name, { ...size, cause: "the blueprint changed" }));
   if (action === "amend") events.push(ServiceReleased.of(name, { release }));
   if (action === "release") {
+    // A withdrawal holds also if this deployment is rolled back.
+    const stable = row?.stable && narrowGrant(row.stable, release.spec.sharedWith);
+    if (stable != null && stable !== row?.stable) events.push(ServiceReleased.of(name, { release: stable }));
     const together = all.filter((other) => other.action === "release" && other.declared !== declared).map(deploymentOf);
     events.push(DeploymentRequested.of(deploymentOf(change), { cause: "deploy", release, rollout, together }));
   }

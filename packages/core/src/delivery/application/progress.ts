@@ -6,6 +6,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
+import { findOwner } from "../../workloads/names/grant.ts";
+import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { ServiceReleased } from "./events.ts";
 import {
   brokenBy,
@@ -143,9 +145,11 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     if (!hasSuccessor && !isDue(since + rollout.deadlineMs)) return undefined;
     const candidateStays = running.length > 1;
     const reason = `${why}; the release before is not healthy either${candidateStays ? ", so this one serves on" : ""}`;
+    // Its successor may have withdrawn a grant.
+    const release = narrowGrant(candidate.release, findOwner(world, service.id)?.sharedWith);
     return [
       advance(deployment, "stable-unhealthy", "failed", { reason }),
-      ...(candidateStays ? [ServiceReleased.of(service.id, { release: candidate.release })] : []),
+      ...(candidateStays ? [ServiceReleased.of(service.id, { release })] : []),
     ];
   },
 };

@@ -7,6 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { deploymentId, routesMax, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
 import { portOfRoute } from "../release/route-ports.ts";
+import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { isGuarded, withGuardsOf } from "../routing/guards.ts";
 import { isHttp } from "../routing/plan.ts";
 import { routeText, type Route } from "../routing/spec.ts";
@@ -63,7 +64,7 @@ export const serviceRules = [
       }
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
         return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
-      const release = numbered(world, id, withPresentGuards(earlier, row.stable));
+      const release = numbered(world, id, narrowGrant(withPresentGuards(earlier, row.stable), row.stable?.spec.sharedWith));
       if (release.routes.length > routesMax)
         return reject(
           "too_many",
