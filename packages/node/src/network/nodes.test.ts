@@ -117,6 +117,30 @@ describe("the mode", () => {
     expect(bench.configure({ mode: "enforcing" })).toBe("accepted");
   });
 
+  it("refuses a program's routing to a private port when enforcing, and is not enforced while there is one", async () => {
+    const bench = await new NetworkBench(new Market("a")).start({ mode: "counting" });
+    const ports = [
+      { name: "sql", port: 25_000 },
+      { name: "open", port: 8080 },
+    ];
+    bench.market.box("a").reports = { host: "192.0.2.7", ports };
+    await bench.market.run("db", {}, { ports: [sql, { name: "open", protocol: "tcp", host: 8080 }] });
+    const route = (host: string, port: number): string => {
+      const sides = [{ name: "only", weight: 10_000, instances: [{ id: "one", host, port }] }];
+      const drain = { requestsMs: 0, connectionsMs: 0 };
+      const routing = { tenant: null, routes: [], sides, rules: [], sticky: null, drain, concurrency: 0 };
+      const answer = bench.market.try({ type: "SetRouting", id: "own", routing });
+      return answer.ok ? "accepted" : `${answer.rejection.message}; ${answer.rejection.hint}`;
+    };
+    expect(route("192.0.2.7", 25_000)).toBe("accepted");
+    expect(bench.configure({ mode: "enforcing" })).toContain("the routing own leads to the private port sql of db.0");
+    expect(route("192.0.2.7", 8080)).toBe("accepted");
+    expect(bench.configure({ mode: "enforcing" })).toBe("accepted");
+    expect(route("192.0.2.7", 25_000)).toMatch(/private port sql of db\.0.*private = false/);
+    expect(route(bench.address("db")?.id ?? "", 25_000)).toContain("private port sql of db.0");
+    expect(route("192.0.2.99", 25_000)).toBe("accepted");
+  });
+
   it("becomes off only when no file and no instance needs the network, and only then the range changes", async () => {
     const bench = await new NetworkBench(new Market("a")).start();
     bench.market.box("a").reports = { link: "veth" };

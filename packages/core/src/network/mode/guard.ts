@@ -4,9 +4,14 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { keepPrivatePorts, networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
+import { services } from "../../delivery/application/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
+import { SetRouting } from "../../delivery/routing/commands.ts";
+import type { Routing } from "../../delivery/routing/spec.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import { reject, type CommandType, type Rejection } from "../../kernel/command.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
@@ -17,10 +22,26 @@ import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { addressOf, networkAddresses } from "../address/state.ts";
 import { networkNodes, routerOf } from "../node/state.ts";
+import { closedPortFinder } from "./closed-routing.ts";
 
 export const withNetworkGuard = (noun: Noun): Noun => ({
   ...noun,
-  commands: noun.commands.map((type) => (type.type === ConfigureCluster.type ? guarded(type) : type)),
+  commands: noun.commands.map((type) => {
+    if (type.type === ConfigureCluster.type) return guarded(type);
+    return type.type === SetRouting.type ? guardedRouting(type) : type;
+  }),
+});
+
+const guardedRouting = (type: CommandType): CommandType => ({
+  ...type,
+  decide: (world, command, context) => {
+    const decision = type.decide(world, command, context);
+    if ("rejected" in decision || networkSettingsOf(world)?.mode !== "enforcing") return decision;
+    const closed = closedPortFinder(world)(command["routing"] as Routing);
+    if (closed === undefined) return decision;
+    const hint = "give the service a route in its blueprint, or publish the port with private = false";
+    return reject("conflict", `the routing leads to ${closed}, which the private network closes to entrances`, hint);
+  },
 });
 
 const guarded = (type: CommandType): CommandType => ({
@@ -84,7 +105,19 @@ export function findEnforcementObstacles(world: World): readonly string[] {
     ...withoutRouter.map((node) => `node ${node} has no router`),
     ...withoutAddress.map(({ id }) => `${instanceOf(id)} has no address`),
     ...paths,
+    ...findClosedRoutings(world),
   ];
+}
+
+/** A service's own routing follows its releases. */
+function findClosedRoutings(world: World): readonly string[] {
+  const ofPrograms = [...world.all(routings)].filter(({ id }) => world.get(services, id) === undefined);
+  if (ofPrograms.length === 0) return [];
+  const findClosedPort = closedPortFinder(world);
+  return ofPrograms.flatMap(({ id, row }) => {
+    const closed = findClosedPort(row.routing);
+    return closed === undefined ? [] : `the routing ${id} leads to ${closed}`;
+  });
 }
 
 const isPresent = (world: World, node: string): boolean =>
