@@ -60,7 +60,8 @@ function describeArrivals(port: number, unheard: readonly Host[]): PreflightChec
 
 async function receiveOn(logins: Logins, host: Host, port: number): Promise<Receiver> {
   const script = `exec 4<&0
-LC_ALL=C SYSTEMD_LOG_TARGET=console SYSTEMD_LOG_LEVEL=info timeout 600 systemd-socket-activate --datagram -l ${port} /bin/sh -c 'exec cat <&3' 2>&1 4<&- &
+export LC_ALL=C SYSTEMD_LOG_TARGET=console SYSTEMD_LOG_LEVEL=info
+timeout 600 systemd-socket-activate --datagram -l ${port} /bin/sh -c 'exec cat <&3' 2>&1 4<&- &
 listener=$!
 { cat <&4; kill $listener; } >/dev/null 2>&1 &
 wait $listener`;

@@ -69,7 +69,8 @@ const members = struct({
     "true",
     memberRoleDefault,
     "Whether members that run workloads also take the traffic of services: on ports 80 and 443, or on this computer on the first free " +
-      "ones from 8080 and 8443 on. Firewalls must let these in. Without the private network, they must also open ports 20000 to 31999 between the nodes.",
+      "ones from 8080 and 8443 on. Firewalls must let these in. " +
+      "Without the private network, they must also open ports 20000 to 31999 between the nodes.",
   ),
 });
 
