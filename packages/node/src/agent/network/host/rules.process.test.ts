@@ -10,11 +10,14 @@ import { canMakeSite, lanAddresses, Site } from "../testing/site.ts";
 
 const node = lanAddresses.n1;
 const agentAddress = "10.112.1.4";
-/** `db` and `other` are processes, `legacy` is a container on the engine's bridge, and `web` has an interface. */
+/** `db` and `other` are processes, `web` has an interface, and the rest are containers on an engine's bridges. */
 const instances = {
   db: { address: "10.112.1.10", groups: [groups.service(null, "db")] },
   other: { address: "10.112.1.11", groups: [] },
   legacy: { address: "10.112.1.12", groups: [] },
+  cart: { address: "10.112.1.14", groups: [groups.application(null, "shop")] },
+  till: { address: "10.112.1.15", groups: [groups.application(null, "shop")] },
+  blog: { address: "10.112.1.16", groups: [] },
   web: { address: "10.112.1.13", groups: [groups.uses(null, "db")] },
 };
 const environment = { lasting: [], nodePorts: [], hostAddresses: [node], publicPorts: [], resolvers: [] };
@@ -145,6 +148,29 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await expect.poll(() => held.exitCode).toBe(0);
   });
 
+  it.each([0, 1])("keeps containers on one bridge apart, but for those of one application (br_netfilter: %i)", async (isFiltered) => {
+    const subnet = `10.89.${isFiltered + 1}`;
+    const bridge = `bridge${isFiltered}`;
+    const inside = (name: string): Programs => site.host(`${name}${isFiltered}`);
+    await site.host("n1").ip([`link add name ${bridge} up type bridge`, `address add ${subnet}.1/24 dev ${bridge}`]);
+    // Without that module no bridge is filtered.
+    await site.host("n1").setNet({ "bridge/bridge-nf-call-iptables": isFiltered }).catch(() => undefined);
+    for (const [index, name] of (["cart", "till", "blog"] as const).entries()) {
+      const namespace = `${name}${isFiltered}`;
+      const link = `link add name ${namespace} up master ${bridge} type veth peer name eth0 netns ${namespace}`;
+      await site.host("n1").ip([`netns add ${namespace}`, link]);
+      await inside(name).ip(["link set eth0 up", `address add ${subnet}.${index + 2}/24 dev eth0`]);
+      await attach(name, { identity: { source: `${subnet}.${index + 2}` } });
+    }
+    await site.serve(inside("cart"), [5432]);
+    const targets = [`tcp:${subnet}.2:5432`, `udp:${subnet}.2:5432`];
+    const expectSeen = (name: string, seen: string) => expectCalls(inside(name), Object.fromEntries(targets.map((to) => [to, seen])));
+    await Promise.all([expectSeen("till", `${subnet}.3`), expectSeen("blog", "silent")]);
+    await obey("counting");
+    await expectSeen("blog", `${subnet}.4`);
+    await obey("enforcing");
+  });
+
   it("keeps its counts of refusals through a restart of the agent, also those that no agent has read", async () => {
     const callOther = () => expectCalls(site.instance("n1", "web.0.1"), { [`tcp:${instances.other.address}:80`]: "refused" });
     await callOther();
@@ -172,6 +198,7 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await agent.close();
     await site.removeNetwork("n1");
     expect(await listForwarding()).toBe("");
+    expect(await site.host("n1").run(["nft", "list tables"])).not.toContain("aether");
   });
 
   it("routes for an engine that turns forwarding on later, at once, and also after the router is removed", async () => {
