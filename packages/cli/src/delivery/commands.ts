@@ -1,5 +1,6 @@
 import type { Domain } from "../base/terminal/command.ts";
 import { importComposeCommand } from "./compose/commands.ts";
+import { importDataCommand } from "./docker-import/commands.ts";
 import { deployCommands } from "./deploy/commands.ts";
 import { serviceCommands } from "./discovery/commands.ts";
 import { routeGroups, routeCommands } from "./ingress/commands.ts";
@@ -16,6 +17,13 @@ export const delivery: Domain = {
     { path: ["service"], summary: "How workloads are found: DNS names and addresses" },
     { path: ["service", "feed"], summary: "Copies of the services in a DNS zone or in Consul" },
   ],
-  commands: [...deployCommands, importComposeCommand, ...scalingCommands, ...routeCommands, ...serviceCommands],
+  commands: [
+    ...deployCommands,
+    importComposeCommand,
+    importDataCommand,
+    ...scalingCommands,
+    ...routeCommands,
+    ...serviceCommands,
+  ],
   completion: { kinds: ["app", "workload"], load: () => import("./completion.ts") },
 };

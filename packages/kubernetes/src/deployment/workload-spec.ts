@@ -43,6 +43,7 @@ const pinnedIn = ({ template: { image, vm, volumes } }: WorkloadSpec): object =>
   initrd: vm?.initrd,
   cdrom: vm?.cdrom,
   ...Object.fromEntries(volumes.map((volume, at) => [`volumes.${at}.image`, volume.image])),
+  ...Object.fromEntries(volumes.map((volume, at) => [`volumes.${at}.seed`, volume.seed])),
 });
 
 /** The operator's files and variables are not the user's. */

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { lstatSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
@@ -18,7 +18,7 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
     const isEmpty = isFolder
       ? unlessFailing(() => readdirSync(path))?.every((name) => /^\.(?:git)?(?:keep|ignore)$/.test(name))
       : found.size === 0;
-    return { isFolder, isEmpty: isEmpty === true, isExecutable: (found.mode & 0o100) !== 0 };
+    return { isFolder, isEmpty: isEmpty === true, isExecutable: (found.mode & 0o100) !== 0, mode: found.mode & 0o777 };
   },
   listFiles(top) {
     const folders = [top];
@@ -30,6 +30,7 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
     }
     return files;
   },
+  survey: (path, limits) => unlessFailing(() => surveyFiles(path, limits)) ?? "unreadable",
   readText(path) {
     try {
       const found = statSync(path);
@@ -40,6 +41,23 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
     }
   },
 });
+
+const headBytes = 64 * 1024;
+
+/** It stops at the limits, so a folder of any size costs little. */
+const surveyFiles: Computer["survey"] = (top, limits) => {
+  const paths = [top];
+  const files: string[] = [];
+  let bytes = 0;
+  for (const path of paths) {
+    const found = path === top ? statSync(path) : lstatSync(path);
+    if (found.isFile()) files.push(path);
+    for (const name of found.isDirectory() ? readdirSync(path) : []) if (name !== ".git") paths.push(join(path, name));
+    bytes += found.isFile() ? found.size : 0;
+    if (bytes > limits.bytes || paths.length > limits.files) return "large";
+  }
+  return files.map((file) => ({ file, head: readFileSync(file).toString("latin1", 0, headBytes) }));
+};
 
 function unlessFailing<T>(read: () => T): T | undefined {
   try {

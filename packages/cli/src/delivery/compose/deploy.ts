@@ -24,16 +24,18 @@ export interface ComposeBlueprint extends Blueprint {
 }
 
 export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
-  const imported = importProject(call, shell.env, choices, undefined, [], usualNetwork);
+  const imported = importProject(call, shell.env, choices, undefined, undefined, usualNetwork);
   const complete = completeBlueprint(imported);
-  const withStoredVolumes = async (api: Api): Promise<Blueprint> => {
+  const withStoredVolumes = async (api: Api, isTenant: boolean): Promise<Blueprint> => {
     const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
       ({ workload }) => workload.file.volumes !== undefined,
     );
     const volumes = hasVolumes ? (await allItems(api, volumesRoute, {})).items : [];
     const stored = listStoredVolumes(complete.name, volumes, complete.renames);
+    const isBelowLevel7 = hasVolumes && (await readFeatureLevel(api)) < 7;
+    const destination = { volumes: stored, isBelowLevel7, isTenant };
     const network = await readClusterNetwork(api, complete);
-    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, stored, network));
+    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, destination, network));
     warn(
       shell,
       again.warnings.filter((warning) => !complete.warnings.includes(warning)),
@@ -45,7 +47,7 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
     ...complete,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
     forCluster: (api, ownTenant) =>
-      (fitted ??= withStoredVolumes(api)
+      (fitted ??= withStoredVolumes(api, ownTenant !== undefined)
         .then((blueprint) => fitToCluster(blueprint, api, shell))
         .then((blueprint) => fitLimits(blueprint, targetAt(api, ownTenant), shell))),
   };

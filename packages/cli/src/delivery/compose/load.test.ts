@@ -218,8 +218,14 @@ describe("services", () => {
 });
 
 describe("a bind", () => {
-  it("is uploaded, unless it is for data or of the node", () => {
-    const binds = ["./html:/www", "./run.sh:/run.sh:ro", "./pg:/var/lib/postgresql", "./new:/new/data", "/srv/media:/media:ro"];
+  it("is uploaded, unless it is writable or of the node", () => {
+    const binds = [
+      "./html:/www:ro",
+      "./run.sh:/run.sh:ro",
+      "./pg:/var/lib/postgresql",
+      "./new:/new/data",
+      "/srv/media:/media:ro",
+    ];
     const folder = projectWith({
       "compose.yaml": `services:\n${web(`volumes: ${JSON.stringify(binds)}`)}`,
       "html/index.html": "",
@@ -242,14 +248,19 @@ describe("a bind", () => {
       expect.arrayContaining([
         "4: ./html is uploaded, and read-only at /www",
         "4: ./run.sh is uploaded, and read-only at /run.sh",
-        "4: ./pg becomes a volume",
+        expect.stringContaining("4: ./pg becomes the volume var-lib-postgresql of 5GiB, which starts EMPTY"),
       ]),
     );
   });
 
-  it("of a folder with a private key is refused, since viewers can read artifacts", () => {
-    const files = { "tls/live/site.key": "-----BEGIN EC PRIVATE KEY-----\n" };
-    expect(() => importing(web("volumes: [./tls:/tls:ro]"), files)).toThrow(":4: the private key ./tls/live/site.key would be");
+  it("of a folder with a private key is shown file by file or refused, since viewers can read artifacts", () => {
+    const files = { "tls/live/site.key": "-----BEGIN EC PRIVATE KEY-----\n", "tls/site.crt": "public" };
+    expect(importing(web("volumes: [./tls:/tls:ro]"), files).templates["web"]).toMatchObject({
+      container: { assets: [{ path: "/tls/site.crt" }] },
+      files: [{ path: "/tls/live/site.key" }],
+    });
+    const many = { ...files, ...Object.fromEntries(Array.from({ length: 7 }, (_, at) => [`tls/${at}`, "1"])) };
+    expect(() => importing(web("volumes: [./tls:/tls:ro]"), many)).toThrow(":4: the private key ./tls/live/site.key would be");
   });
 
   it("of a folder with an env file is refused, also where the project does not read that file", () => {
@@ -305,7 +316,6 @@ describe("what cannot be carried over", () => {
   it.each([
     [web("pid: host"), /:4: services.web.pid cannot be carried over\n.*process/],
     [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
-    [web("volumes: [./dist:/www]"), /:4: .\/dist has no files/],
     [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
     [web("network_mode: service:vpn"), /:4: services.web.network_mode cannot/],
     [web("depends_on: [db]"), /:4: web depends on db, which is not there/],
@@ -317,9 +327,9 @@ describe("what cannot be carried over", () => {
     [web("x-a: &a [*a]"), /more than 100000 values or 32 levels/],
     [web("sysctls: [vm.swappiness=1]"), /:2: in the blueprint of services.web, a container cannot have its own vm.swappiness/],
     [web("volumes: [/a]\nscale: 2"), /:4: each instance of web would have its own copy/],
-    [`${web("volumes: [a:/a]")}volumes: { a: { external: true } }`, /:5: volumes.a.external cannot be carried over/],
+    [`${web("volumes: [a:/a]")}volumes: { a: { driver: rexray } }`, /:5: volumes.a.driver cannot be carried over/],
     [
-      `${web("volumes: [.:/src]\nsecrets: [a]")}secrets: { a: { file: compose.yaml } }`,
+      `${web("volumes: [.:/src:ro]\nsecrets: [a]")}secrets: { a: { file: compose.yaml } }`,
       /:4: the values of .\/compose.yaml would be uploaded/,
     ],
   ])("is refused: %j", (services, message) => {

@@ -9,7 +9,7 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { fileEnvironment } from "../../workloads/workload/file.ts";
 import { thisComputer } from "./computer.ts";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
-import type { StoredVolume } from "./convert/stored-volumes.ts";
+import type { Destination } from "./convert/stored-volumes.ts";
 import type { ClusterNetwork, Note } from "./convert/conversion.ts";
 import { withoutLabelProxies } from "./convert/labels/routes.ts";
 import type { Computer } from "./read/computer.ts";
@@ -31,7 +31,7 @@ export function importProject(
   env: Computer["env"],
   choices: Choices = {},
   to?: string,
-  stored: readonly StoredVolume[] = [],
+  destination?: Destination,
   network?: ClusterNetwork,
 ): Imported {
   const computer = thisComputer(env);
@@ -42,7 +42,7 @@ export function importProject(
     const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
     const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
     const project = withoutLabelProxies(readProject(request, computer));
-    const converted = convertProject(project, computer, dirname(path), choices.name, stored, network);
+    const converted = convertProject(project, computer, dirname(path), choices.name, destination, network);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);
     const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);

@@ -15,7 +15,7 @@ function convert(services: Readonly<Record<string, string>>, stored: Readonly<Re
   const volumes = Object.entries(stored).map(([id, fullName]) => ({ id, fullName, deleting: false }));
   const call = { args: { file }, texts: () => [] } as unknown as Invocation;
   const { name, renames } = importProject(call, {}, {}).blueprint;
-  const { text } = importProject(call, {}, {}, undefined, listStoredVolumes(name, volumes, renames));
+  const { text } = importProject(call, {}, {}, undefined, { volumes: listStoredVolumes(name, volumes, renames) });
   const blueprint = parse(text) as { volumes?: object[]; services: { volumes: object[] }[] };
   return { declared: blueprint.volumes, mounts: blueprint.services.flatMap((service) => service.volumes) };
 }
@@ -28,14 +28,14 @@ it("a volume with one writer stays that service's, as in 0.6.0", () => {
   expect(convert({ web: writes, nginx: reads }, { "web.0.media": "shop/web.0.media" })).toEqual({
     declared: undefined,
     mounts: [
-      { ...media, path: "/media" },
+      { ...media, path: "/media", fill: "image" },
       { ...media, path: "/srv", from: "web.0", access: "read-only" },
     ],
   });
 });
 
 it("a volume with several writers becomes the application's", () => {
-  const mount = { name: "media", path: "/media" };
+  const mount = { name: "media", path: "/media", fill: "image" };
   expect(convert({ web: writes, worker: writes, nginx: reads })).toEqual({
     declared: [media],
     mounts: [mount, mount, { name: "media", path: "/srv", access: "read-only" }],

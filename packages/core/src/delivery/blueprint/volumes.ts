@@ -14,11 +14,12 @@ import * as is from "../../workloads/spec/keys/values.ts";
 import { VolumeSource, type WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { readList, readTable } from "./tables.ts";
 
-const { size, driver, location, options, owner, replicate_every, max_loss, max_pause } = volumesSection.keys;
+const { size, seed, driver, location, options, owner, replicate_every, max_loss, max_pause } = volumesSection.keys;
 
 export const applicationVolumeKeys = {
   name: key(is.name, '"uploads"', null, "Services and jobs mount it by this name. Another name is another volume."),
   size,
+  seed,
   driver: key(
     driver,
     '"nfs"',
@@ -62,7 +63,7 @@ interface User {
 
 export const applicationVolumesMax = 32;
 /** The keys that differ between the mounts of one volume. */
-const mountKeys = ["name", "path", "access"];
+const mountKeys = ["name", "path", "access", "fill"];
 
 export function shareVolumes(reader: WorkloadReader, { volumes: written, ...tree }: Table): SharedVolumes {
   const declarations = readList(reader, written, ["volumes"], "[[volumes]]", applicationVolumesMax);
@@ -103,8 +104,8 @@ export function withMounts(spec: WorkloadSpec, mounts: readonly VolumeMount[] = 
   return { ...spec, template: { ...spec.template, volumes } };
 }
 
-function readDeclaration(reader: WorkloadReader, { path: mountPath, access, ...table }: Table, path: Path) {
-  for (const [name, value] of Object.entries({ path: mountPath, access })) {
+function readDeclaration(reader: WorkloadReader, { path: mountPath, access, fill, ...table }: Table, path: Path) {
+  for (const [name, value] of Object.entries({ path: mountPath, access, fill })) {
     if (value !== undefined) reader.fault([...path, name], `${name} belongs to a mount`, "move it to [[services.volumes]]");
   }
   return readTable(reader, table, applicationVolumeKeys, path, ["backup"]);
@@ -136,7 +137,7 @@ function copyIntoMount(reader: WorkloadReader, user: User, declaration: Table, p
     reader.fault(
       [...mountPath, stray],
       `${name} is the application's volume, so a mount has no ${stray}`,
-      "keep name, path and access",
+      "keep name, path, access and fill",
     );
   const copied = Object.keys(applicationVolumeKeys).filter((each) => each !== "name" && each !== "from");
   for (const each of copied.filter((one) => !Object.hasOwn(mount, one)))
@@ -208,7 +209,7 @@ export function splitMounts(
     .filter(isTable)
     .map((entry, at) => {
       if (spec.template.volumes[at]?.ofApplication === undefined) return entry;
-      const { path: _path, access: _access, ...declaration } = entry;
+      const { path: _path, access: _access, fill: _fill, ...declaration } = entry;
       declarations.push(declaration);
       return Object.fromEntries(Object.entries(entry).filter(([each]) => mountKeys.includes(each)));
     });

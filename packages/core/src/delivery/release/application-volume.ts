@@ -32,7 +32,7 @@ export function sharingFault(mounts: readonly Mount[]): { readonly message: stri
   };
 }
 
-const declaredPart = ({ path: _path, readOnly: _readOnly, ofApplication, ...declared }: Entry) => ({
+const declaredPart = ({ path: _path, readOnly: _readOnly, fill: _fill, ofApplication, ...declared }: Entry) => ({
   ...declared,
   takesOver: ofApplication?.from ?? null,
 });

@@ -8,6 +8,8 @@ import { visibleWorkload, noWorkload, noVolume } from "../scheduler/tenant-visib
 import { isolationRefusal } from "../tenant/policy.ts";
 import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
+import { placements } from "../placement/state.ts";
+import { liveUsersOf } from "../placement/volume-users.ts";
 import type { Template } from "../spec/spec.ts";
 import { volumeIdOf } from "../spec/storage.ts";
 import type { CopyRequest, VolumeAccess } from "./routes.ts";
@@ -33,7 +35,8 @@ export function locateAtRest(
   if (refusal !== null) return refusal;
   const { kind, user } = template;
   if (kind === "vm") return reject("conflict", "only a machine that runs can read its disks", `aether workload start ${name}`);
-  const found = entryAt(template, request.path);
+  const whole = request.t === "upload" ? request.wholeVolume : undefined;
+  const found = whole === undefined ? entryAt(template, request.path) : entryNamed(template, whole.name);
   if (found === undefined) {
     const paths = template.volumes.map(({ path }) => path).join(", ") || "it has none";
     return reject("not_found", `it is not running, so only its volumes can be reached: ${paths}`, "give a path in one of them");
@@ -56,8 +59,27 @@ export function locateAtRest(
     return reject("conflict", `the volume ${id} is being migrated`, `try again later; see: aether volume show ${id}`);
   if ((world.get(agents, node)?.row.report?.state.level ?? 6) < 6)
     return reject("feature_level", `a copy at rest needs release 0.6.0, and the agent of ${node} is older`, "upgrade that agent");
-  const access = { id, writes, kind, ...(user !== undefined && { user }) };
+  const replacing = whole === undefined ? null : replacementRefusal(world, template, id, node);
+  if (replacing !== null) return replacing;
+  const access = { id, writes, kind, ...(user !== undefined && { user }), ...(whole && { setsOwners: true as const }) };
   return memberAccessRefusal(world, caller.name, node, template) ?? { node, path: found.path, access };
+}
+
+function replacementRefusal(world: World, { kind }: Template, id: string, node: string): Rejection | null {
+  if (kind !== "container")
+    return reject("invalid", "only a container's volume can be replaced as a whole", "see: aether workload cp --help");
+  if ((world.get(agents, node)?.row.report?.state.level ?? 7) < 7)
+    return reject("feature_level", `this needs release 0.7.0, and the agent of ${node} is older`, "upgrade that agent");
+  const volume = world.get(volumes, id);
+  const ofWriter = volume === undefined ? [] : world.by(placements, "workload", writerOf(volume));
+  const user = [...liveUsersOf(world, id), ...ofWriter].find(({ row }) => row.ended === null);
+  if (user === undefined) return null;
+  return reject("conflict", `${user.row.workload} still uses the volume ${id}`, `see: aether workload show ${user.row.workload}`);
+}
+
+function entryNamed({ volumes: entries }: Template, name: string) {
+  const entry = entries.find((each) => each.name === name);
+  return entry && { entry, path: "." };
 }
 
 /** The innermost volume, as a container's may nest. */
@@ -69,7 +91,7 @@ function entryAt({ volumes: entries }: Template, written: string) {
   }
   const path = `${written.startsWith("/") ? "/" : ""}${parts.join("/")}`;
   const [entry] = entries
-    .filter((each) => `${path}/`.startsWith(`${each.path}/`))
+    .filter((each) => each.path !== "" && `${path}/`.startsWith(`${each.path}/`))
     .toSorted((a, b) => b.path.length - a.path.length);
   return entry && { entry, path: `.${path.slice(entry.path.length)}${written.endsWith("/") ? "/" : ""}` };
 }

@@ -1,4 +1,5 @@
 /** What the agent is told for a request, and what the log says of it. Copies need only a POSIX shell, tar, mkdir, mv and rm in the workload. */
+import { fillingNames } from "../spec/storage.ts";
 import type { AccessOpened } from "./events.ts";
 import type { AccessRequest, BackupRequest, ConsoleRequest, ForwardRequest, StreamOrder } from "./routes.ts";
 
@@ -37,12 +38,44 @@ trap 'exit 1' HUP PIPE TERM
 [ -e "$draft/complete" ]
 put "$draft/item" "$to"`;
 
+/**
+ * Replaces a volume's content by the archive's folder "item", in the steps of docs/internals/storage/volume-filling.md. $1 is "true" if
+ * the volume may have data. Exit code 4: it has data. The archive is two, since only the sender knows that the first is complete.
+ */
+const replaceVolume = `set -e
+top() { find . -mindepth 1 -maxdepth 1 ! -name ${fillingNames.draft} ! -name ${fillingNames.replacing} ! -name ${fillingNames.manifest} "$@"; }
+if [ "$1" != true ] && [ -n "$(top -print -quit)" ]; then echo 'the volume has data' >&2; exit 4; fi
+rm -rf ${fillingNames.draft}
+mkdir -m 700 ${fillingNames.draft} ${fillingNames.draft}/old
+trap 'rm -rf ${fillingNames.draft}' EXIT
+trap 'exit 1' HUP PIPE TERM
+tar -xpif - --numeric-owner -C ${fillingNames.draft}
+[ -e ${fillingNames.draft}/complete ] || { echo 'the archive is incomplete' >&2; exit 1; }
+rm -rf ${fillingNames.draft}/item/${fillingNames.manifest}
+sync -f .
+mkdir -p ${fillingNames.replacing}
+sync .
+top -exec mv -t ${fillingNames.draft}/old {} +
+if [ "$(id -u)" = 0 ]; then chown --reference=${fillingNames.draft}/item .; fi
+chmod --reference=${fillingNames.draft}/item .
+find ${fillingNames.draft}/item -mindepth 1 -maxdepth 1 -exec mv -t . {} +
+sync -f .
+rmdir ${fillingNames.replacing}
+sync .`;
+
 export function toStreamOrder(request: AccessRequest, session: string): Extract<StreamOrder, { t: "exec" }> {
   if (request.t === "exec") return request;
   const { placement } = request;
   // With "./" in front, no program takes the path for an option.
   const path = /^\.?\//.test(request.path) ? request.path : `./${request.path}`;
   if (request.t === "download") return { t: "exec", placement, command: ["sh", "-c", download, "sh", path] };
+  if (request.wholeVolume !== undefined && request.atRest === true)
+    return {
+      t: "exec",
+      placement,
+      command: ["sh", "-c", replaceVolume, "sh", `${request.wholeVolume.replaces}`],
+      graceMs: 60_000,
+    };
   return { t: "exec", placement, command: ["sh", "-c", upload, "sh", path, request.name, session], graceMs: 5_000 };
 }
 

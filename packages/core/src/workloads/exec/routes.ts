@@ -50,10 +50,18 @@ export const ForwardRequest = Schema.Struct({
 });
 export type ForwardRequest = typeof ForwardRequest.Type;
 
+/** With `atRest`: the archive becomes the whole content of the volume of this name, with its owners. Feature level 7. */
+const WholeVolume = Schema.Struct({ name: Name, replaces: Schema.Boolean });
+
 export const AccessRequest = Schema.Union([
   Exec,
   Schema.Struct({ t: Schema.Literal("download"), ...copy }),
-  Schema.Struct({ t: Schema.Literal("upload"), ...copy, name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name") }),
+  Schema.Struct({
+    t: Schema.Literal("upload"),
+    ...copy,
+    name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name"),
+    wholeVolume: Schema.optionalKey(WholeVolume),
+  }),
 ]);
 export type AccessRequest = typeof AccessRequest.Type;
 
@@ -78,6 +86,8 @@ export interface VolumeAccess {
   readonly writes: boolean;
   readonly kind: "process" | "container";
   readonly user?: string;
+  /** The command runs as root, and may give files to any user. */
+  readonly setsOwners?: true;
 }
 
 /** What a member sends the agent. With `graceMs`, a command whose client is gone gets the end of its input, and so long before it is killed. */

@@ -276,8 +276,9 @@ describe("docs/reference/workload-toml.md", () => {
       "[health]": "[[ports]]\n",
       "[readiness]": "[[ports]]\n",
       "[backup]": '[[volumes]]\nname = "a"\npath = "a"\nsize = "1GiB"\n',
+      "[[volume_mounts]]": '[[volumes]]\nname = "config"\nsize = "1GiB"\n',
     }[header];
-    const isOfContainer = Object.keys(containerSections).map(headerOf).includes(header);
+    const isOfContainer = [...Object.keys(containerSections), "volume_mounts"].map(headerOf).includes(header);
     const base = `${isOfContainer ? 'image = "a"\n' : sleeper}${needed ?? ""}${header}\n${lines.join("")}`;
     for (const [name, { example, otherwise }] of Object.entries(keys)) {
       expect(errorsOf(`${header}\n${name} = ${example}`).join()).not.toMatch(/must be|TOML/);

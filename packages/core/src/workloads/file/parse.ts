@@ -76,6 +76,7 @@ function collectSources(file: WorkloadFile, { isFile }: FileEnvironment): readon
   const named = [
     ...(["artifact", "image", "kernel", "initrd", "cdrom"] as const).map((key) => [key, file[key]] as const),
     ...(file.volumes ?? []).map(({ image }, at) => [`volumes.${at}.image`, image] as const),
+    ...(file.volumes ?? []).map(({ seed }, at) => [`volumes.${at}.seed`, seed] as const),
     ...(file.assets ?? []).map(({ source }, at) => [`assets.${at}.source`, source] as const),
   ];
   const context = file.build?.context;
@@ -108,8 +109,9 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
     if (lacks(content, "files", at, "content") && lacks(source, "files", at, "source"))
       reader.fault(["files", at, "content"], "the file has no content", 'write content = "TEXT", or source = "./FILE"');
   }
-  for (const [at, { path }] of (file.volumes ?? []).entries()) {
-    if (inferKind(file) !== "vm" && lacks(path, "volumes", at, "path"))
+  for (const [at, { name: volumeName, path }] of (file.volumes ?? []).entries()) {
+    const hasMounts = file.volume_mounts?.some(({ volume }) => volume === volumeName) === true;
+    if (inferKind(file) !== "vm" && !hasMounts && lacks(path, "volumes", at, "path"))
       reader.fault(["volumes", at, "path"], "path is missing", 'for example: path = "data"');
   }
   if (file.build !== undefined && (file.image !== undefined || inferKind(file) !== "container"))
@@ -121,7 +123,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
     const place = key.split(".").map((part) => (/^\d/.test(part) ? Number(part) : part));
     if (around.isFolder?.(text) !== true)
       reader.fault(place, `there is no file ${text}`, "write its path relative to the workload file");
-    else if (place[0] === "assets") continue;
+    else if (place[0] === "assets" || place[2] === "seed") continue;
     else if (key !== "artifact")
       reader.fault(place, `${text} is a folder`, `name one file; a process takes a folder as its artifact`);
     else if (file.unpack === false) reader.fault(["unpack"], "a folder is always unpacked", "leave unpack out");

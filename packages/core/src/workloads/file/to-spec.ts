@@ -33,6 +33,7 @@ export interface Pinned {
   readonly initrd?: Artifact;
   readonly cdrom?: Artifact;
   readonly [ofVolume: `volumes.${number}.image`]: Artifact;
+  readonly [seedOfVolume: `volumes.${number}.seed`]: Artifact;
   readonly [ofAsset: `assets.${number}.source`]: Artifact;
 }
 
@@ -65,9 +66,11 @@ function withAddedFieldsInPlace(spec: Draft<WorkloadSpec>): WorkloadSpec {
   return hasAddedField ? inOrder(storedOrder.spec, spec) : spec;
 }
 
-/** A stored asset must have a file. Until the asset is pinned, that file has the written name and an empty digest. */
-function withAssetStandIns({ assets = [] }: WorkloadFile, pinned: Pinned): Readonly<Record<string, unknown>> {
+/** A stored asset must have a file. Until an asset or a seed is pinned, that file has the written name and an empty digest. */
+function withAssetStandIns({ assets = [], volumes = [] }: WorkloadFile, pinned: Pinned): Readonly<Record<string, unknown>> {
   const pins: Record<string, unknown> = { ...pinned };
   for (const [index, { source = "" }] of assets.entries()) pins[`assets.${index}.source`] ??= { digest: "", name: source };
+  for (const [index, { seed }] of volumes.entries())
+    if (seed !== undefined) pins[`volumes.${index}.seed`] ??= { digest: "", name: seed };
   return pins;
 }

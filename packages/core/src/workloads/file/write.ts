@@ -39,7 +39,7 @@ export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false
   const isKept = (key: string, parent: string): boolean =>
     parent === ""
       ? key in pinned || key === "references" || (key === "kind" && full.kind === "vm")
-      : ["image", "content"].includes(key) || (sectionsByName.get(parent)?.keys[key]?.otherwise ?? null) === null;
+      : ["image", "seed", "content"].includes(key) || (sectionsByName.get(parent)?.keys[key]?.otherwise ?? null) === null;
   const { references, ...file } = withDefaults
     ? full
     : withoutDefaults(full, (each) => toSpec(each, pinned as Pinned), isKept, usual);

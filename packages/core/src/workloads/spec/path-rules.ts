@@ -10,7 +10,7 @@ import type { Template } from "./spec.ts";
 
 /** A path that an entry of one of the template's lists takes inside the instance. */
 interface Claim {
-  readonly list: "files" | "volumes" | "mounts" | "assets" | "tmpfs";
+  readonly list: "files" | "volumes" | "mounts" | "assets" | "tmpfs" | "volumeMounts";
   readonly index: number;
   readonly path: string;
 }
@@ -23,6 +23,7 @@ const isAbsolute = (path: string): boolean => path.startsWith("/") && isRelative
 
 export function* pathFaults(template: Template): Iterable<Fault> {
   yield* claimFaults(template);
+  yield* volumeMountFaults(template);
   const { mounts, volumes } = template;
   for (const [index, { source }] of mounts.entries()) {
     if (source === "/" || isAbsolute(source)) continue;
@@ -35,6 +36,18 @@ export function* pathFaults(template: Template): Iterable<Fault> {
   }
 }
 
+function* volumeMountFaults({ volumes, container }: Template): Iterable<Fault> {
+  for (const [index, { volume, subpath, fileMode }] of (container?.volumeMounts ?? []).entries()) {
+    const at = (field: string): Fault["path"] => ["container", "volumeMounts", index, field];
+    if (volumes.every(({ name }) => name !== volume))
+      yield { path: at("volume"), message: `it has no volume ${volume}`, hint: "name one of its [[volumes]]" };
+    if (subpath !== undefined && !isRelative(subpath))
+      yield { path: at("subpath"), message: "the subpath leaves its volume", hint: 'write a relative path without ".."' };
+    if (subpath === undefined && fileMode !== undefined)
+      yield { path: at("fileMode"), message: "a whole volume is no file", hint: "name the file as subpath" };
+  }
+}
+
 /** Of two paths that collide, the later claim gets the fault. A path that has a fault takes nothing, so no other collides with it. */
 function* claimFaults(template: Template): Iterable<Fault> {
   const { kind, artifact } = template;
@@ -42,7 +55,7 @@ function* claimFaults(template: Template): Iterable<Fault> {
   const taken = artifact === undefined ? [] : [artifact.name];
   for (const claim of listClaims(template)) {
     if (!isMounted(claim, template)) continue;
-    const isOfContainer = claim.list === "assets" || claim.list === "tmpfs";
+    const isOfContainer = ["assets", "tmpfs", "volumeMounts"].includes(claim.list);
     const field = [...(isOfContainer ? ["container"] : []), claim.list, claim.index, "path"];
     if (!isSafe(claim, kind)) {
       yield { path: field, message: `a ${kind} cannot have the path ${JSON.stringify(claim.path)}`, hint: safePathHint(kind) };
@@ -65,11 +78,15 @@ function listClaims({ kind, files, volumes, mounts, container }: Template): read
     ...claimsOf("mounts", mounts),
     ...claimsOf("assets", ofContainer?.assets),
     ...claimsOf("tmpfs", ofContainer?.tmpfs),
+    ...claimsOf("volumeMounts", ofContainer?.volumeMounts),
   ];
 }
 
 /** A machine's plain disks, whose path is "", and the volume with the state of its UEFI or TPM are not mounted anywhere. */
-function isMounted({ list, path }: Claim, { kind, vm }: Template): boolean {
+function isMounted({ list, index, path }: Claim, { kind, vm, volumes, container }: Template): boolean {
+  // A container may see only parts of a volume.
+  if (list === "volumes" && path === "" && container?.volumeMounts?.some(({ volume }) => volume === volumes[index]?.name))
+    return false;
   if (kind !== "vm" || list !== "volumes") return true;
   const isFirmwareState = path === firmwarePath && (vm?.firmware ?? vm?.tpm) !== undefined;
   return path !== "" && !isFirmwareState;

@@ -10,6 +10,7 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   // An older agent answers that it does not know such a need, and so names the key.
   const levelNeeds = level6AgentKeys(template).map((key) => `level-6:${key}`);
   if (mountsApplicationVolume(template)) levelNeeds.push("level-7:a volume of the application");
+  levelNeeds.push(...listFillingKeys(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
   const { networks, extraHosts, nameservers } = template.container ?? {};
@@ -19,3 +20,10 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   if (template.ports.some(({ through }) => through !== undefined)) levelNeeds.push("level-7:a range of ports");
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }
+
+const listFillingKeys = ({ volumes, container }: Template): readonly string[] => [
+  ...(["fill", "seed"] as const)
+    .filter((key) => volumes.some((entry) => entry[key] !== undefined))
+    .map((key) => `volumes.${key}`),
+  ...(container?.volumeMounts === undefined ? [] : ["[[volume_mounts]]"]),
+];

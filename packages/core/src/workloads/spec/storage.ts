@@ -92,6 +92,14 @@ export const applicationSlot = "_app";
 export const applicationVolumeIds = ({ volumes }: { readonly volumes: readonly VolumeUse[] }): readonly string[] =>
   volumes.flatMap(({ ofApplication }) => ofApplication?.id ?? []);
 
+/** Aether's own names in the top folder of a container's volume (docs/internals/storage/volume-filling.md). */
+export const fillingNames = {
+  draft: ".aether-draft",
+  committed: ".aether-filled",
+  replacing: ".aether-replacing",
+  manifest: ".aether-seed",
+} as const;
+
 /** Whether every account may write to a folder of this mode. */
 export const isWritableByAll = (mode = 0): boolean => (mode & 0o002) !== 0;
 

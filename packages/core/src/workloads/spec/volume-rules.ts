@@ -20,7 +20,15 @@ type Entry = Template["volumes"][number];
 type EntryFault = readonly [path: readonly string[], message: string, hint: string];
 
 const wholeEntry: readonly string[] = [];
-const entryRules = [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults, applicationVolumeFaults];
+const entryRules = [
+  storageFaults,
+  accessFaults,
+  fillingFaults,
+  replicationFaults,
+  drbdFaults,
+  standaloneFaults,
+  applicationVolumeFaults,
+];
 
 /** An absolute path without `.`, `..` or a slash at its end. */
 const folderPath = /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+$/;
@@ -94,6 +102,15 @@ function* accessFaults(entry: Entry, { template }: WorkloadSpec): Iterable<Entry
   const namesSlot = entry.from?.includes(".") === true;
   if (namesSlot && !isReader(entry))
     yield [["from"], "only a reader can name a slot", 'leave the slot out, or write access = "read-only"'];
+}
+
+function* fillingFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFault> {
+  const [field, second] = (["fill", "seed"] as const).filter((each) => entry[each] !== undefined);
+  if (field === undefined) return;
+  if (template.kind !== "container") yield [[field], `only a container's volume has ${field}`, "leave it out"];
+  else if (second !== undefined) yield [[second], "a volume is filled from the image or from a seed", "keep one of the two"];
+  else if (isReader(entry)) yield [[field], "only the volume's writer fills it", "leave it out here"];
+  else if (field === "fill" && entry.path === "") yield [[field], "without a path the image has no files for it", "add a path"];
 }
 
 function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec): Iterable<EntryFault> {

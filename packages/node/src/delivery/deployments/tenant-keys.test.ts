@@ -72,6 +72,10 @@ describe("the keys of files", () => {
     "mounts.source mounts.path mounts.read_only": service(
       'image = "registry.test/a:1"\nmounts = [{ source = "/srv", path = "/srv", read_only = true }]',
     ),
+    "volume_mounts.volume volume_mounts.subpath volume_mounts.path volume_mounts.file_mode volume_mounts.read_only": service(
+      'image = "registry.test/a:1"\nvolumes = [{ name = "a", size = "1MiB" }]\n' +
+        'volume_mounts = [{ volume = "a", subpath = "b", path = "/b", file_mode = "600", read_only = true }]',
+    ),
     "routes.host": service(http("bank.example.com")),
     "routes.port": service(tcp(15_433)),
   };

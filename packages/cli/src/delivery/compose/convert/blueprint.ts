@@ -26,7 +26,7 @@ import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts
 import { listSecrets, noteClearPasswords } from "./passwords.ts";
 import { convertPorts } from "./ports.ts";
 import { convertStop } from "./stop.ts";
-import type { StoredVolume } from "./stored-volumes.ts";
+import type { Destination } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
 import { convertHostAccess, hasHostNetwork, onHostPorts } from "./host-access.ts";
 import { convertResources, fillResources } from "./resources.ts";
@@ -51,7 +51,7 @@ export function convertProject(
   computer: Computer,
   target: string,
   name = applicationName(project),
-  stored: readonly StoredVolume[] = [],
+  destination: Destination = { volumes: [] },
   network?: ClusterNetwork,
 ): Converted {
   const c = new Conversion(project, computer, target);
@@ -60,7 +60,7 @@ export function convertProject(
   checkTop(c);
   const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
   const dependencies = new Dependencies(c, mentions);
-  const storage = new Storage(c, name);
+  const storage = new Storage(c, name, destination);
   const allMentions = [...mentions.values()].join("\n");
   const tables = new Map<string, Table>();
   for (const [key, service] of project.services) {
@@ -97,7 +97,7 @@ export function convertProject(
     const links = convertLinks(project, key, dependencies.linksOf(key, reachable), mentions.get(key) ?? "");
     tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
   }
-  const volumes = storage.finish([...tables.values()], stored);
+  const volumes = storage.finish([...tables.values()]);
   fillDefaults(c, tables, dependencies.jobs);
   c.reportLeftovers();
   const rendered = render(

@@ -7,7 +7,7 @@ import { secretName, withSecrets, type Conversion, type Table, type Take, type W
 import { hideInConfig } from "./passwords.ts";
 
 /** The lists of a service that show something in its container. */
-export type Shown = Record<"files" | "assets" | "volumes" | "mounts" | "tmpfs", Table[]>;
+export type Shown = Record<"files" | "assets" | "volumes" | "volume_mounts" | "mounts" | "tmpfs", Table[]>;
 
 function showSecret(
   c: Conversion,
@@ -91,12 +91,44 @@ function readKey({ computer }: Conversion, file: string): string | undefined {
   return typeof text === "string" && /-----BEGIN [A-Z ]*PRIVATE KEY/.test(text) ? text : undefined;
 }
 
+/** A bound file that becomes a secret, and so stays out of every volume. */
+export const isSecretFile = (c: Conversion, file: string, path: string): boolean =>
+  c.computer.inspect(file)?.isEmpty !== true &&
+  (readKey(c, file) !== undefined || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each))));
+
+/** A seed is read, and if it has changed uploaded, at each deployment. */
+const seedLimits = { bytes: 32 * 2 ** 20, files: 5_000 };
+/** The files by which servers know their own folders: PostgreSQL, MySQL, MariaDB, MongoDB, LevelDB and RocksDB, LMDB, Lucene, Redis. */
+const databaseName = /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|MANIFEST-\d+|data\.mdb|segments_\w+|.*\.(?:rdb|aof))$/;
+/** SQLite, and Bolt's magic number after its page header. */
+const beginsAsDatabase = (head: string): boolean =>
+  head.startsWith("SQLite format 3\0") || head.startsWith("\xed\xda\x0c\xed", 16);
+/** Traefik keeps its keys in JSON, without the lines of PEM. */
+const privateKeyText = /-----BEGIN [A-Z ]*PRIVATE KEY|"PrivateKey"\s*:\s*"/;
+
+/** Why a file or folder that is bound for writing must not become an artifact. Undefined if it may. */
+export function whyNotUploaded(c: Conversion, source: string): string | undefined {
+  if (isPersonal(c, source)) return "it is a hidden part of your home folder";
+  const survey = c.computer.survey(source, seedLimits);
+  if (survey === "unreadable") return "you cannot read all of it";
+  if (survey === "large") return `it has more than ${seedLimits.bytes / 2 ** 20} MiB or ${seedLimits.files} files`;
+  const secrets = listSecretFiles(c);
+  for (const { file, head } of survey) {
+    const name = basename(file);
+    if (databaseName.test(name) || beginsAsDatabase(head)) return `${c.pathOf(file)} belongs to a database`;
+    if (unpackedName.test(name)) continue;
+    if (secrets.includes(file) || c.project.envFiles.has(file) || envName.test(name)) return `${c.pathOf(file)} holds secrets`;
+    if (privateKeyText.test(head) || /\.(?:key|p12|pfx|jks)$/.test(name)) return `${c.pathOf(file)} holds a private key`;
+  }
+  return undefined;
+}
+
 /** As an asset, whose bytes nothing interprets; or as a secret, if it is a key, an env file or a personal one. */
 export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): undefined {
   const found = c.computer.inspect(file);
   const key = readKey(c, file);
   if (found?.isEmpty === true) return void shown.files.push({ path, content: "", mode });
-  const isPrivate = key !== undefined || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each)));
+  const isPrivate = isSecretFile(c, file, path);
   const isCiphertext = isEncrypted(c, file);
   if (isCiphertext)
     c.note("changed", origin.place, `${c.pathOf(file)} is encrypted with SOPS, and stays so`, "the program must decrypt it");
@@ -111,7 +143,10 @@ export function showFile(c: Conversion, shown: Shown, { file, path, mode, applic
   c.note("secret", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
 }
 
-export function showFolder(c: Conversion, shown: Shown, folder: string, path: string, origin: Node): undefined {
+/** A folder with a private key and at most so many files, as one of certificates is, is shown file by file. */
+const singleFilesMax = 8;
+
+export function showFolder(c: Conversion, shown: Shown, { file: folder, path, application }: OwnFile, origin: Node): undefined {
   const refuse = (what: string) =>
     c.note(
       "refused",
@@ -120,18 +155,30 @@ export function showFolder(c: Conversion, shown: Shown, folder: string, path: st
       "bind its files one by one, or move that out of it",
     );
   if (isPersonal(c, folder)) return refuse("your own credentials");
-  const secrets = [...entriesOf(child(c.project.root, "secrets")).values()].map((secret) => textAt(secret, "file"));
-  for (const file of c.computer.listFiles(folder)) {
+  const secrets = listSecretFiles(c);
+  const files = c.computer.listFiles(folder);
+  const isKey = (file: string): boolean => keyName.test(basename(file)) && readKey(c, file) !== undefined;
+  const holdsValues = (file: string): boolean =>
+    secrets.includes(file) || c.project.envFiles.has(file) || envName.test(basename(file));
+  const arePlain = files.length <= singleFilesMax && files.every((file) => c.computer.inspect(file)?.isFolder === false);
+  if (arePlain && files.some(isKey) && !files.some(holdsValues)) {
+    for (const file of files)
+      showFile(c, shown, { file, path: `${path}/${relative(folder, file).replaceAll(sep, "/")}`, application }, origin);
+    return;
+  }
+  for (const file of files) {
     if (unpackedName.test(basename(file))) {
       if (basename(file) === ".env")
         c.note("changed", origin.place, `${c.pathOf(file)} is left out of this folder`, "bind it by itself");
-    } else if (secrets.includes(file) || c.project.envFiles.has(file) || envName.test(basename(file)))
-      refuse(`the values of ${c.pathOf(file)}`);
-    else if (keyName.test(basename(file)) && readKey(c, file) !== undefined) refuse(`the private key ${c.pathOf(file)}`);
+    } else if (holdsValues(file)) refuse(`the values of ${c.pathOf(file)}`);
+    else if (isKey(file)) refuse(`the private key ${c.pathOf(file)}`);
   }
   shown.assets.push({ source: c.pathOf(folder), path });
   noteUpload(c, folder, path, origin);
 }
+
+const listSecretFiles = ({ project }: Conversion) =>
+  [...entriesOf(child(project.root, "secrets")).values()].map((secret) => textAt(secret, "file"));
 
 const noteUpload = (c: Conversion, source: string, path: string, { place }: Node) =>
   c.note(

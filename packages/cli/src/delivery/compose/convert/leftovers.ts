@@ -14,7 +14,7 @@ const refused: Readonly<Record<string, string>> = {
   "build.dockerfile_inline": "put it into a file",
   "build.secrets build.ssh build.additional_contexts": "build and push the image yourself, and name it in image",
   "mount-volume.subpath": "give each folder a volume of its own",
-  "volume.driver volume.driver_opts volume.external":
+  "volume.driver volume.driver_opts":
     "say where its data is with x-aether: {driver: nfs, location: SERVER:/EXPORT}, or x-aether: {volume: NAME}",
   "config.external": "give it a file or content",
 };

@@ -1,6 +1,6 @@
 /**
  * Decides what a Compose service's `volumes` and `tmpfs` become in the blueprint. Data that a program writes is either kept, or the write
- * fails: it is never lost silently. So a bound folder becomes a volume if it looks like data, and otherwise a copy that is read-only.
+ * fails: it is never lost silently. So a path that is bound for writing becomes a volume (bound-paths.ts), and any other a read-only copy.
  *
  * `convert` handles one service, in this order:
  * 1. its secrets and configs;
@@ -13,14 +13,21 @@
  * otherwise than under Compose) or "refused" (there will be no blueprint). Reading a key through `take` or `conversion.open` marks it as
  * carried over. The conversion later reports each key that nobody has read, so some keys are read here only for that mark.
  */
-import { extname, sep } from "node:path";
 import { toName } from "../../../workloads/import/workload-file.ts";
-import { ownPathMark } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
+import { mountBoundVolume } from "./bound-mounts.ts";
+import {
+  isForLiveEditing,
+  isOwnPath,
+  keepsImageLibraries,
+  looksLikeFile,
+  planBoundVolumes,
+  type BoundVolume,
+} from "./bound-paths.ts";
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
 import { convertGrants, showFile, showFolder, type Shown } from "./files.ts";
 import { recogniseImage } from "./known-images.ts";
-import { findOrigin, type Origin, type StoredVolume } from "./stored-volumes.ts";
+import { assumedSize, findOrigin, type Destination, type Origin } from "./stored-volumes.ts";
 import { isEngineSocket } from "./host-access.ts";
 
 /** One entry of a service's `volumes`. */
@@ -49,21 +56,19 @@ interface Volume {
   readonly declaration?: Node;
   /** The keys below the declaration's `x-aether`. They win over the name, path and size that are chosen here. */
   readonly overrides?: Table;
+  /** False with `nocopy`. */
+  readonly copiesImage: boolean;
 }
 
 /** A mount that has become a volume. */
 interface VolumeUse extends Mount {
   readonly isAnonymous: boolean;
+  /** Whichever service starts first puts the seed or the bound parts there, which a reader of another's volume could not. */
+  readonly fillsVolume: boolean;
   /** The entry in the blueprint's `volumes`, which `finish` rewrites if this service only reads. */
   readonly table: Table;
 }
 
-/** Compose gives volumes no size, and a blueprint needs one. */
-const assumedSize = "5GiB";
-/** Paths in a container at which programs usually keep data. */
-const dataPathPattern = /^\/var\/lib\/|\/(?:data|db|database|pgdata|storage|uploads)(?:\/|$)/;
-/** Folders into which an image's build installs libraries. */
-const dependencyPathPattern = /\/(?:node_modules|vendor|\.?venv)$/;
 /** Options of a tmpfs that are dropped without a note. */
 const defaultTmpfsOptionPattern = /^(?:|rw|nosuid|nodev|mode=0?1777)$/;
 
@@ -73,17 +78,21 @@ export class Storage {
   /** By `Volume.key`, in the order of conversion. */
   readonly #usesByVolume = new Map<string, VolumeUse[]>();
 
-  constructor(conversion: Conversion, application: string) {
+  readonly #destination: Destination;
+  readonly #boundVolumes: ReadonlyMap<Node, BoundVolume>;
+
+  constructor(conversion: Conversion, application: string, destination: Destination) {
+    this.#destination = destination;
+    this.#boundVolumes = planBoundVolumes(conversion, destination);
     this.#conversion = conversion;
     this.#application = application;
   }
 
   /** `definition` is the service in the Compose file, and `take` reads its keys. `service` is its name in the blueprint. */
   convert(take: Take, definition: Node, service: string): Shown {
-    const shown: Shown = { files: [], assets: [], volumes: [], mounts: [], tmpfs: [] };
+    const shown: Shown = { files: [], assets: [], volumes: [], volume_mounts: [], mounts: [], tmpfs: [] };
     convertGrants(this.#conversion, take, shown, this.#application);
-    const entries = itemsOf(take("volumes"));
-    for (const entry of entries) this.#convertEntry({ service, entry, shown }, entries, take);
+    for (const entry of itemsOf(take("volumes"))) this.#convertEntry({ service, entry, shown }, definition);
     this.#addTmpfs(take, shown);
     const path = unmountedDataPath(definition, shown);
     if (path !== undefined) this.#addAnonymousVolume({ service, entry: definition, path, isReadOnly: false, shown });
@@ -95,7 +104,8 @@ export class Storage {
    * id than their writer would give them. Any other stays its writer's own, with the id that 0.6.0 gave it, and the other services become
    * its readers. Call it after the last service. `services` are the blueprint's tables.
    */
-  finish(services: readonly Table[], stored: readonly StoredVolume[]): readonly Table[] {
+  finish(services: readonly Table[]): readonly Table[] {
+    const stored = this.#destination.volumes;
     const serviceOf = ({ service }: VolumeUse): Table => services.find((table) => table["name"] === service) ?? {};
     const declarations: Table[] = [];
     for (const uses of this.#usesByVolume.values()) {
@@ -113,7 +123,8 @@ export class Storage {
         );
       const canBeShared = !owner.isAnonymous && !("volume" in owner.table) && !("from" in owner.table);
       const origin = canBeShared ? findOrigin(name, owner.service, this.#namesakesOf(name, uses), stored) : undefined;
-      if (canBeShared && (writers.length > 1 || instances > 1 || origin !== undefined)) {
+      const isFilledByAny = uses.length > 1 && uses.some(({ fillsVolume }) => fillsVolume);
+      if (canBeShared && (writers.length > 1 || isFilledByAny || instances > 1 || origin !== undefined)) {
         declarations.push(this.#share(owner, uses, writers.map(serviceOf), origin));
         continue;
       }
@@ -131,7 +142,7 @@ export class Storage {
 
   /** Rewrites the entries as mounts, and returns the declaration for the top of the blueprint. */
   #share(owner: VolumeUse, uses: readonly VolumeUse[], writers: readonly Table[], origin: Origin | undefined): Table {
-    const { path: _path, access: _access, ...declared } = owner.table;
+    const { path: _path, access: _access, fill: _fill, ...declared } = owner.table;
     const name = String(declared["name"]);
     // The blueprint would take a service's own volume of that name for a mount.
     const [namesake] = this.#namesakesOf(name, uses);
@@ -153,7 +164,7 @@ export class Storage {
       );
     for (const { table, isReadOnly } of uses) {
       // The service's list already holds this table, so it is changed in place.
-      for (const key of Object.keys(table)) if (key !== "name" && key !== "path") table[key] = undefined;
+      for (const key of Object.keys(table)) if (!["name", "path", "fill"].includes(key)) table[key] = undefined;
       if (isReadOnly) table["access"] = "read-only";
     }
     return { ...declared, ...(hasSeveralAccounts && { mode: "777" }), from: origin?.from };
@@ -176,16 +187,18 @@ export class Storage {
       );
   }
 
-  #convertEntry(where: Pick<Mount, "service" | "entry" | "shown">, allEntries: readonly Node[], take: Take): void {
+  #convertEntry(where: Pick<Mount, "service" | "entry" | "shown">, definition: Node): void {
     const conversion = this.#conversion;
     const field = conversion.open(where.entry, "mount");
     const type = scalarText(field("type"));
     const source = scalarText(field("source"));
     const path = scalarText(field("target")) ?? "";
     const mount: Mount = { ...where, path, isReadOnly: isTrue(field("read_only")) };
-    // These two options are accepted, and have no effect.
-    conversion.open(field("bind"), "mount-bind")("create_host_path");
-    conversion.open(field("volume"), "mount-volume")("nocopy");
+    const bindOption = conversion.open(field("bind"), "mount-bind");
+    // A missing folder is always made. Volumes and copies get their SELinux label from the node.
+    bindOption("create_host_path");
+    if (type !== "bind" || isOwnPath(conversion, where.entry)) bindOption("selinux");
+    const copiesImage = !isTrue(conversion.open(field("volume"), "mount-volume")("nocopy"));
 
     switch (type) {
       case "tmpfs": {
@@ -194,59 +207,58 @@ export class Storage {
         return;
       }
       case "bind":
-        return this.#convertBind(mount, source ?? "", allEntries, take);
+        return this.#convertBind(mount, source ?? "", definition);
       case "volume":
-        return this.#convertVolume(mount, source);
+        return this.#convertVolume(mount, source, copiesImage);
       default:
         return this.#refuse(mount, `a mount of the type ${type} cannot be carried over`, "use a bind");
     }
   }
 
-  #convertBind(mount: Mount, source: string, allEntries: readonly Node[], take: Take): void {
-    // Developers bind their sources over an image that they build, and keep its libraries with an anonymous volume below the bind.
-    const keepsLibrariesBelow = allEntries.some(
-      (other) => keepsImageLibraries(other) && isInside(textAt(other, "target") ?? "", mount.path),
-    );
-    if (keepsLibrariesBelow && take("build") !== undefined) {
+  #convertBind(mount: Mount, source: string, definition: Node): void {
+    if (isForLiveEditing(definition, mount.entry)) {
       const message = `the bind at ${mount.path} is left out: it is for live editing`;
       return this.#noteChange(mount, message, "the image must hold the sources");
     }
-    // A source is on the user's computer if it was written as a relative path or with `~`, or lies in the project's folder.
-    const isOwn = isTrue(child(mount.entry, ownPathMark)) || isInside(source + sep, this.#conversion.project.folder, sep);
-    if (isOwn) this.#bindOwnPath(mount, source);
+    const volume = this.#boundVolumes.get(mount.entry);
+    if (volume !== undefined) this.#bindVolume(mount, volume);
+    else if (isOwnPath(this.#conversion, mount.entry)) this.#bindCopy(mount, source);
     else this.#bindNodePath(mount, source);
   }
 
-  /** The first case that applies decides: a file, a missing file, a folder for data, a missing or empty folder, any other folder. */
-  #bindOwnPath(mount: Mount, source: string): void {
+  /** The service's first bind of the volume adds all of them. */
+  #bindVolume(mount: Mount, volume: BoundVolume): void {
+    const own = volume.binds.filter(({ service }) => service === mount.service);
+    if (own[0]?.entry !== mount.entry) return;
+    const { table, parts } = mountBoundVolume(this.#conversion, this.#destination, volume, own);
+    mount.shown.volume_mounts.push(...parts);
+    const isReadOnly = own.every((bind) => bind.isReadOnly);
+    this.#addUse(volume.root, {
+      ...mount,
+      isReadOnly,
+      table,
+      isAnonymous: false,
+      fillsVolume: volume.isSeeded || parts.length > 0,
+    });
+  }
+
+  /** No container writes to it. A folder that holds credentials is refused, and a file that does becomes a secret. */
+  #bindCopy(mount: Mount, source: string): void {
     const conversion = this.#conversion;
     const { entry, path, shown } = mount;
     const found = conversion.computer.inspect(source);
     const sourceText = conversion.pathOf(source);
-    // A file is uploaded as a read-only asset. A private key, an env file or a hidden file of the home folder becomes a secret instead.
-    if (found?.isFolder === false)
-      return showFile(conversion, shown, { file: source, path, application: this.#application }, entry);
-    if (found === undefined && looksLikeFile(path))
-      return this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
-    // Only the Compose file decides this. If the folder's content did, the next computer to deploy could take a volume from its service.
-    if (this.#isWrittenAsData(source)) {
-      this.#noteChange(mount, `${sourceText} becomes a volume`, "to bring its files: aether workload cp FOLDER SERVICE:PATH");
-      return this.#addVolume(mount, { key: source, title: path });
-    }
-    if (found === undefined || found.isEmpty)
-      return this.#refuse(mount, `${sourceText} has no files`, "fill it; or, if the program writes there, use a named volume");
-    // The folder is uploaded as a read-only asset, even if the bind allows writing. A folder that holds credentials is refused.
-    showFolder(conversion, shown, source, path, entry);
-  }
-
-  /** Whether any service binds this folder for writing, at a path that is usual for data. The folder is then a volume for all services. */
-  #isWrittenAsData(source: string): boolean {
-    const writesData = (entry: Node): boolean =>
-      textAt(entry, "source") === source &&
-      !isTrue(child(entry, "read_only")) &&
-      dataPathPattern.test(textAt(entry, "target") ?? "");
-    const services = [...this.#conversion.project.services.values()];
-    return services.flatMap((service) => itemsOf(child(service, "volumes"))).some(writesData);
+    if (found?.isFolder === false) showFile(conversion, shown, { file: source, path, application: this.#application }, entry);
+    else if (found === undefined && looksLikeFile(path))
+      this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
+    else if (found === undefined || found.isEmpty) {
+      shown.tmpfs.push({ path, size: "1MiB" });
+      this.#noteChange(
+        mount,
+        `${sourceText} has no files, so ${path} is an empty folder`,
+        "if it should have some, make them first",
+      );
+    } else showFolder(conversion, shown, { file: source, path, application: this.#application }, entry);
   }
 
   /** An absolute path outside the project means a folder of the node. Nothing is uploaded, and the path need not exist on this computer. */
@@ -264,47 +276,52 @@ export class Storage {
   }
 
   /** An anonymous volume has no `name`. */
-  #convertVolume(mount: Mount, name: string | undefined): void {
-    // A volume of Aether starts empty, so it would hide the libraries that this entry is meant to keep.
+  #convertVolume(mount: Mount, name: string | undefined, copiesImage: boolean): void {
+    // A volume would keep the libraries of the first image through all later builds.
     if (keepsImageLibraries(mount.entry)) {
       const remedy = "the image's own folder shows, and is new at each start";
       return this.#noteChange(mount, `the volume at ${mount.path} is left out`, remedy);
     }
-    if (name === undefined) this.#addAnonymousVolume(mount);
-    else this.#addNamedVolume(mount, name);
+    if (name === undefined) this.#addAnonymousVolume(mount, copiesImage);
+    else this.#addNamedVolume(mount, name, copiesImage);
   }
 
-  #addAnonymousVolume(mount: Mount): void {
-    this.#addVolume(mount, { key: `${mount.service} ${mount.path}`, title: mount.path, isAnonymous: true });
+  #addAnonymousVolume(mount: Mount, copiesImage = true): void {
+    this.#addVolume(mount, { key: `${mount.service} ${mount.path}`, title: mount.path, isAnonymous: true, copiesImage });
   }
 
-  #addNamedVolume(mount: Mount, name: string): void {
+  #addNamedVolume(mount: Mount, name: string, copiesImage: boolean): void {
     const declaration = entriesOf(child(this.#conversion.project.root, "volumes")).get(name);
     if (declaration === undefined)
       return this.#refuse(mount, `${name} is not among the volumes at the top of the file`, "add it there");
     const markAsRead = this.#conversion.open(declaration, "volume");
     const overrides = overridesOf(declaration);
     for (const key of ignoredVolumeKeys(declaration, overrides)) markAsRead(key);
-    this.#addVolume(mount, { key: name, title: name, declaration, overrides });
+    if (isTrue(markAsRead("external")) && !locatesData(overrides)) {
+      const message = `the external volume ${name} becomes a new volume of this project`;
+      this.#conversion.note("changed", declaration.place, message, `to bring its data: aether import data ${this.#application}`);
+    }
+    this.#addVolume(mount, { key: name, title: name, declaration, overrides, copiesImage });
   }
 
-  #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {} }: Volume): void {
+  #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {}, copiesImage }: Volume): void {
     const name = toName(title, "volume");
-    const table = { name, path: mount.path, size: assumedSize, ...overrides };
-    mount.shown.volumes.push(table);
-    const earlierUses = this.#usesByVolume.get(key) ?? [];
-    this.#usesByVolume.set(key, [...earlierUses, { ...mount, table, isAnonymous: isAnonymous === true }]);
-
+    const wantsFiles = copiesImage && !mount.isReadOnly && !("seed" in overrides) && !("volume" in overrides);
+    const isFilled = wantsFiles && this.#destination.isBelowLevel7 !== true;
+    const table = { name, path: mount.path, size: assumedSize, ...(isFilled && { fill: "image" }), ...overrides };
+    this.#addUse(key, { ...mount, table, isAnonymous: isAnonymous === true, fillsVolume: false });
     if (!("size" in overrides)) {
       const { place } = declaration ?? mount.entry;
       const remedy = "a named one takes x-aether: {size: 20GiB}";
       this.#conversion.note("assumed", place, `the volume ${name} reserves ${assumedSize}`, remedy);
     }
-    // Docker fills a new volume with what the image has at its path, and Aether does not. `x-aether: {volume: NAME}` names an existing one.
-    if (!mount.isReadOnly && !("volume" in overrides)) {
-      const remedy = "what the image has there must be copied by its entrypoint";
-      this.#noteChange(mount, `the volume at ${mount.path} starts empty`, remedy);
-    }
+    if (wantsFiles && !isFilled)
+      this.#noteChange(mount, `the volume at ${mount.path} starts empty`, "a cluster of 0.7.0 copies the image's files into it");
+  }
+
+  #addUse(key: string, use: VolumeUse): void {
+    use.shown.volumes.push(use.table);
+    this.#usesByVolume.set(key, [...(this.#usesByVolume.get(key) ?? []), use]);
   }
 
   /** `shm_size` becomes a tmpfs at /dev/shm. `sizeOf` reads Docker's sizes such as "512m", and takes 0 for no size at all. */
@@ -346,19 +363,18 @@ function unmountedDataPath(definition: Node, shown: Shown): string | undefined {
   if (setsPgData && shown.volumes.length > 0) return undefined;
   const dataPath = recogniseImage(definition)?.dataPath;
   if (dataPath === undefined) return undefined;
-  const mounted = [...shown.volumes, ...shown.mounts, ...shown.tmpfs];
-  const isMounted = mounted.some((table) => isInside(`${String(table["path"])}/`, dataPath));
+  const mounted = [...shown.volumes, ...shown.volume_mounts, ...shown.mounts, ...shown.tmpfs];
+  const isMounted = mounted.some((table) => `${String(table["path"])}/`.startsWith(`${dataPath}/`));
   return isMounted ? undefined : dataPath;
 }
 
 /**
- * The keys of a named volume's declaration that are accepted and have no effect. A `driver`, `driver_opts` or `external` that is not among
+ * The keys of a named volume's declaration that are accepted and have no effect. A `driver` or `driver_opts` that is not among
  * them is refused later, because the data would be elsewhere than the file says.
  */
 function ignoredVolumeKeys(declaration: Node, overrides: Table): readonly string[] {
   const hasLocalDriver = textAt(declaration, "driver") === "local";
-  const overridesLocateData = "driver" in overrides || "volume" in overrides || "location" in overrides;
-  if (overridesLocateData) return ["name", "driver", "driver_opts", "external"];
+  if (locatesData(overrides)) return ["name", "driver", "driver_opts", "external"];
   return hasLocalDriver ? ["name", "driver"] : ["name"];
 }
 
@@ -371,14 +387,4 @@ function pointAtOwner({ table }: VolumeUse, owner: VolumeUse): void {
   Object.assign(table, { name, path, size, driver, location, options, from: `${owner.service}.0`, access: "read-only" });
 }
 
-/** Under Docker, an anonymous volume at a folder such as `node_modules` keeps the image's libraries visible below a bind. */
-const keepsImageLibraries = (entry: Node): boolean =>
-  textAt(entry, "type") === "volume" &&
-  child(entry, "source") === undefined &&
-  dependencyPathPattern.test(textAt(entry, "target") ?? "");
-
-/** Whether a path in the container has a file's extension. A name such as `conf.d` is a folder's. */
-const looksLikeFile = (path: string): boolean => /^\.\w{1,5}$/.test(extname(path)) && extname(path) !== ".d";
-
-/** A folder is not inside itself, unless `path` ends in the separator. */
-const isInside = (path: string, folder: string, separator = "/"): boolean => path.startsWith(folder + separator);
+const locatesData = (overrides: Table): boolean => "driver" in overrides || "volume" in overrides || "location" in overrides;

@@ -4,9 +4,20 @@
  */
 import type { Renames } from "@aether/core/internal/delivery/rename/commands";
 
+/** Compose gives volumes no size, and a blueprint needs one. */
+export const assumedSize = "5GiB";
+
+/** What is known of the cluster that is deployed to. An import knows none. */
+export interface Destination {
+  readonly volumes: readonly StoredVolume[];
+  readonly isBelowLevel7?: boolean;
+  readonly isTenant?: boolean;
+}
+
 /** A volume that the cluster has of this application. */
 export interface StoredVolume {
   readonly name: string;
+  readonly sizeBytes?: number | undefined;
   /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
   readonly own?: { readonly service: string; readonly from: string };
 }
@@ -22,17 +33,22 @@ export interface Origin {
  */
 export function listStoredVolumes(
   application: string,
-  volumes: readonly { readonly id: string; readonly fullName?: string; readonly deleting: boolean }[],
+  volumes: readonly {
+    readonly id: string;
+    readonly fullName?: string;
+    readonly deleting: boolean;
+    readonly sizeBytes?: number;
+  }[],
   { application: formerApplication = application, parts = [] }: Renames = {},
 ): readonly StoredVolume[] {
   const hasVolumes = volumes.some(({ fullName }) => fullName?.startsWith(`${application}/`));
   const prefix = `${hasVolumes ? application : formerApplication}/`;
-  return volumes.flatMap(({ id, fullName = "", deleting }): StoredVolume[] => {
+  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes }): StoredVolume[] => {
     if (deleting || !fullName.startsWith(prefix)) return [];
     const [first = "", slot, name] = fullName.slice(prefix.length).split(".");
-    if (name === undefined) return [{ name: first }];
+    if (name === undefined) return [{ name: first, sizeBytes }];
     const service = parts.find(({ from }) => from === first)?.to ?? first;
-    return slot === "0" ? [{ name, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
+    return slot === "0" ? [{ name, sizeBytes, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
   });
 }
 

@@ -8,6 +8,11 @@ export interface Computer {
   /** The files below a folder, without those of dependencies and of git. */
   listFiles(folder: string): readonly string[];
   readText(path: string): IncludedText;
+  /** The files at or below a path, without those of git. `head` has a file's first bytes, one character for each. */
+  survey(
+    path: string,
+    limits: { readonly bytes: number; readonly files: number },
+  ): readonly { readonly file: string; readonly head: string }[] | "large" | "unreadable";
 }
 
 export interface Found {
@@ -15,4 +20,5 @@ export interface Found {
   /** A folder that has only a `.gitkeep` or the like counts as empty. */
   readonly isEmpty: boolean;
   readonly isExecutable: boolean;
+  readonly mode: number;
 }

@@ -72,7 +72,12 @@ const volumeKeys = {
   },
   /** A machine's volume with the path "" is a plain disk. */
   path: {
-    ...key(is.path, '"data"', "only in a machine: a plain disk", `${inside} A machine's volume at / is its root disk.`),
+    ...key(
+      is.path,
+      '"data"',
+      "in a machine, a plain disk; in a container, only `[[volume_mounts]]` show it",
+      `${inside} A machine's volume at / is its root disk.`,
+    ),
     stored: field("path", Path, { default: "" }),
     tenants: free,
   },
@@ -80,6 +85,28 @@ const volumeKeys = {
     ...key(is.location, '"./data.qcow2"', "none", "A raw or qcow2 file that is copied into a machine's plain disk once."),
     stored: pinnedField("image", optional(ArtifactFile)),
     tenants: free,
+  },
+  fill: {
+    ...key(
+      is.choice("image"),
+      '"image"',
+      "it starts empty",
+      "While it is empty, a container's volume gets the image's files at `path`.",
+    ),
+    stored: field("fill", optional(Schema.Literal("image"))),
+    tenants: free,
+    level: 7,
+  },
+  seed: {
+    ...key(
+      is.location,
+      '"./config"',
+      "it starts empty",
+      "A folder or file that fills a container's empty volume. Later edits reach the files that the container has not changed.",
+    ),
+    stored: pinnedField("seed", optional(ArtifactFile)),
+    tenants: free,
+    level: 7,
   },
   size: {
     ...key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
@@ -198,6 +225,52 @@ export const volumesSection = {
   entriesMax: 8,
   keys: volumeKeys,
   stored: field("template.volumes", listOf(Volume, 8), { default: [] }),
+} satisfies WorkloadSection;
+
+/** The engine follows a link that another container puts in the subpath's place after the agent has checked it. */
+const noParts = operatorsOnly("mounts of a volume's parts");
+
+const volumeMountKeys = {
+  volume: {
+    ...key(is.name, '"config"', null, "The `name` of one of its volumes."),
+    stored: field("volume", Name, { default: "" }),
+    tenants: noParts,
+  },
+  subpath: {
+    ...key(
+      is.path,
+      '"nginx/conf.d"',
+      "the whole volume",
+      "Inside the volume. It is made if it is missing, and may not be a link.",
+    ),
+    stored: field("subpath", optional(Path)),
+    tenants: noParts,
+  },
+  path: {
+    ...key(is.path, '"/etc/nginx/conf.d"', null, "An absolute path in the container."),
+    stored: field("path", Path, { default: "" }),
+    tenants: noParts,
+  },
+  file_mode: {
+    ...key(is.mode, '"644"', "it is a folder", "`subpath` is a file, which has these permissions when it is new."),
+    stored: field("fileMode", optional(Permissions)),
+    tenants: noParts,
+  },
+  read_only: {
+    ...key(is.truth, "true", "`false`", "Refuses writes."),
+    stored: field("readOnly", Schema.Boolean, { default: false }),
+    tenants: noParts,
+  },
+} satisfies WorkloadKeys;
+
+export const volumeMountsSection = {
+  doc: "Further places at which a container sees one of its volumes, or one folder or file of it.",
+  entriesMax: 32,
+  keys: volumeMountKeys,
+  stored: field("template.container.volumeMounts", optional(listOf(Schema.Struct(storedFields(volumeMountKeys)), 32)), {
+    omitted: [],
+  }),
+  level: 7,
 } satisfies WorkloadSection;
 
 const noMounts = operatorsOnly("mounts of a node's folders");

@@ -10,7 +10,7 @@
 import { backupSection } from "./backup.ts";
 import { healthSection, readinessSection } from "./checks.ts";
 import { containerKeys, containerSections } from "./container.ts";
-import { filesSection, mountsSection, volumesSection } from "./data.ts";
+import { filesSection, mountsSection, volumeMountsSection, volumesSection } from "./data.ts";
 import { initSection, restartSection, stopSection } from "./lifecycle.ts";
 import { machineKeys, machineSections } from "./machine.ts";
 import { constraintsSection, portsSection } from "./placing.ts";
@@ -30,6 +30,7 @@ export const sections = {
   backup: backupSection,
   mounts: mountsSection,
   ...containerSections,
+  volume_mounts: volumeMountsSection,
   health: healthSection,
   readiness: readinessSection,
   restart: restartSection,

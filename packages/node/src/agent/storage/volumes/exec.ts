@@ -11,7 +11,8 @@ import type { VolumeSources } from "./volumes.ts";
 
 /**
  * The workload has chosen the volume's links, and may change them during the copy, so the kernel must follow none. The mount point is one
- * that every user can reach. mount(8) before 2.38 ignores the option. Arguments: folder, "ro" or "rw", setpriv's options for the user.
+ * that every user can reach. mount(8) before 2.38 ignores the option. Arguments: folder, "ro" or "rw", setpriv's options for the user,
+ * further capabilities.
  */
 const confined = `mount -n --bind -o "$2,nosymfollow,nodev,nosuid,noexec" "$1" /tmp
 if ! grep '^[^ ]* [^ ]* [^ ]* [^ ]* /tmp ' /proc/self/mountinfo | tail -n 1 | grep -q nosymfollow; then
@@ -19,18 +20,21 @@ if ! grep '^[^ ]* [^ ]* [^ ]* [^ ]* /tmp ' /proc/self/mountinfo | tail -n 1 | gr
 fi
 cd /tmp
 user=\${3:-$(stat -c '--reuid=%u --regid=%g --clear-groups' .)}
-shift 3
-exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_override,+fowner "$@"`;
+capabilities=-all,+dac_override,+fowner$4
+shift 4
+exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=$capabilities "$@"`;
 
 /** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
 export async function execInVolume(
   { runtimes, view, node }: Pick<VolumeSources, "runtimes" | "view" | "node">,
-  { id, writes, kind, user }: VolumeAccess,
+  { id, writes, kind, user, setsOwners }: VolumeAccess,
   command: readonly string[],
 ): Promise<Execution> {
   const order = volumesInView.get(view(), id);
   if (order?.wanted !== "kept" || (order.holders?.primary ?? node) !== node)
     throw new Error(`the volume ${id} is not on ${node}`);
+  if (setsOwners === true && process.getuid?.() !== 0)
+    throw new Error(`the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`);
   const disks = await runtimes.driver(order);
   if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
@@ -40,10 +44,11 @@ export async function execInVolume(
   // No confinement without root: such a workload can reach all of the agent's files anyway, and its node may allow no namespaces.
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
   const { uid = 0, gid = 0 } = (kind === "process" ? await resolveAccount(user) : undefined) ?? {};
-  const isOfOwner = kind !== "process" || isTenantUid((await stat(disk.path)).uid);
+  const isOfOwner = kind === "process" ? isTenantUid((await stat(disk.path)).uid) : setsOwners !== true;
   const asUserFromRoot = isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
   const asUser = isRoot ? asUserFromRoot : "--keep-groups";
   const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];
-  const script = ["/bin/sh", "-ec", confined, "sh", disk.path, writes ? "rw" : "ro", asUser];
+  const capabilities = setsOwners === true ? ",+chown,+fsetid" : "";
+  const script = ["/bin/sh", "-ec", confined, "sh", disk.path, writes ? "rw" : "ro", asUser, capabilities];
   return execute({ command: [...namespaces, ...script, ...command], environment, cwd: "/" });
 }

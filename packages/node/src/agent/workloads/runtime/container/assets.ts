@@ -35,8 +35,9 @@ export async function prepareAssets(task: Task, signal?: AbortSignal): Promise<v
 
 /** For what is mounted below `top`, where the engine cannot write. No link of an unpacked folder leads out of it. */
 async function makeMountPoints({ template }: Task, top: string, copy: string): Promise<void> {
-  const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
+  const { files, volumes, mounts, container: { assets = [], tmpfs = [], volumeMounts = [] } = {} } = template;
   const points = [
+    ...volumeMounts.map(({ path, fileMode }) => ({ path, isFolder: fileMode === undefined })),
     ...files.map(({ path }) => ({ path, isFolder: false })),
     ...assets.map(({ path, file }) => ({ path, isFolder: isPackedFolder(file.name) })),
     ...[...volumes, ...mounts, ...tmpfs].map(({ path }) => ({ path, isFolder: true })),

@@ -1,7 +1,7 @@
 /** The files and folders of the node that a container gets, under either engine. */
 import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
-import { isReader } from "@aether/core/internal/workloads/spec/storage";
 import type { Inputs, Task } from "../runtime.ts";
 import { assetPath } from "./assets.ts";
 
@@ -12,7 +12,7 @@ export interface Bind {
   readonly isReadOnly: boolean;
   /** No other container has it, so it may get this one's SELinux label. */
   readonly isPrivate: boolean;
-  /** Several containers write to it, so it gets the label that all may use. */
+  /** Several containers may have it, so it gets the label that all may use. */
   readonly isCommon?: boolean;
   /** It is given to the container's user, with all that is in it. */
   readonly isGiven: boolean;
@@ -25,23 +25,27 @@ export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
   const copy = { isReadOnly: true, isPrivate: true };
   return [
     ...files.map(({ source, path }) => ({ source, path, ...copy, isGiven: true })),
-    ...volumes.map((volume) => {
-      const { path: source = "", isOwned } = task.volumes[volume.name] ?? {};
-      return {
-        source,
-        path: volume.path,
-        isReadOnly: volume.readOnly === true,
-        // A reader must not take the writer's label away, and NFS has one label for all.
-        isPrivate: !isReader(volume) && volume.driver !== "nfs" && volume.ofApplication === undefined,
-        ...(volume.ofApplication !== undefined && volume.driver !== "nfs" && { isCommon: true }),
-        // Once it holds data, the container has chosen the owners.
-        isGiven: !(isOwned ?? !isEmpty(source)),
-      };
-    }),
+    ...volumes.flatMap((volume) => listVolumeBinds(task, volume)),
     ...mounts.map(({ source, path, readOnly }) => ({ source, path, isReadOnly: readOnly, isPrivate: false, isGiven: false })),
     // Everybody may read an unpacked folder. A single file has its own mode, so it belongs to the image's user, as `files` do.
     ...assets.map(({ file, path }, at) => ({ source: assetPath(task, at), path, ...copy, isGiven: !isPackedFolder(file.name) })),
   ].map((bind) => ({ ...bind, path: absolute(bind.path) }));
+}
+
+function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]): readonly Bind[] {
+  const { path: top = "", isOwned } = task.volumes[volume.name] ?? {};
+  const parts = (task.template.container?.volumeMounts ?? []).filter((mount) => mount.volume === volume.name);
+  const whole = volume.path === "" ? [] : [{ path: volume.path, subpath: "", readOnly: false }];
+  return [...whole, ...parts].map(({ path, subpath = "", readOnly }) => ({
+    source: subpath === "" ? top : join(top, subpath),
+    path,
+    isReadOnly: readOnly || volume.readOnly === true,
+    // Any volume may get a reader while its writer runs, and a private label would lock that out. NFS has one label for all.
+    isPrivate: false,
+    isCommon: volume.driver !== "nfs",
+    // Once it holds data, the container has chosen the owners.
+    isGiven: !readOnly && !(isOwned ?? !isEmpty(top)),
+  }));
 }
 
 /**
@@ -51,7 +55,7 @@ export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
 export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {
   const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
   const asFolder = (path: string): string => `${absolute(path)}/`.replaceAll(/\/+/g, "/");
-  const writable = [...volumes, ...mounts];
+  const writable = [...volumes, ...mounts, ...(template.container?.volumeMounts ?? [])];
   const others = [...files, ...assets, ...tmpfs];
   return declared.filter(
     (volume) =>

@@ -17,6 +17,7 @@ import { findUnkeptVolumes } from "./binds.ts";
 import { DockerEngine } from "./docker/engine.ts";
 import { chooseEngine, engineFile } from "./engine-choice.ts";
 import type { Engine } from "./engine.ts";
+import { withFilledVolumes } from "./filling/fill.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { PodmanEngine } from "./podman-engine.ts";
 import { protectDaemons } from "../contention.ts";
@@ -81,7 +82,8 @@ export class ContainerRuntime implements Runtime {
     const run = async (): Promise<void> => {
       const imageId = await this.#images.idForStart(task);
       await this.#requireVolumes(task, imageId);
-      await this.#engine.run(task, inputs, imageId);
+      const image = { engine: this.#name, id: imageId };
+      await withFilledVolumes(task, image, (filled) => this.#engine.run(filled, inputs, imageId));
     };
     // If the image has been removed behind the agent's back, it is fetched again for one more try.
     const runAgain = async (failure: unknown): Promise<void> => {

@@ -1,0 +1,69 @@
+/** How a service mounts the volume of a bound file or folder, and what its user is told of that. */
+import { basename, relative, sep } from "node:path";
+import type { Bind, BoundVolume } from "./bound-paths.ts";
+import { literal, type Conversion, type Table } from "./conversion.ts";
+import { assumedSize, type Destination } from "./stored-volumes.ts";
+
+/** `own` are one service's binds of the volume. Returns its entry in `volumes`, and those in `volume_mounts`. */
+export function mountBoundVolume(conversion: Conversion, destination: Destination, volume: BoundVolume, own: readonly Bind[]) {
+  const { root, name, isFile, isSeeded } = volume;
+  const onlyReads = own.every(({ isReadOnly }) => isReadOnly);
+  const whole = isFile ? undefined : own.find(({ source, isReadOnly }) => source === root && isReadOnly === onlyReads);
+  const parts = own
+    .filter((bind) => bind !== whole)
+    .map(({ source, path, isReadOnly }): Table => {
+      const found = conversion.computer.inspect(source);
+      const subpath = isFile ? basename(root) : relative(root, source).replaceAll(sep, "/");
+      const fileMode = found?.isFolder === false ? found.mode.toString(8).padStart(3, "0") : undefined;
+      return {
+        volume: name,
+        subpath: literal(subpath) || undefined,
+        path,
+        file_mode: fileMode,
+        read_only: isReadOnly || undefined,
+      };
+    });
+  const size = chooseSize(destination, volume);
+  explain(conversion, volume, size);
+  const table: Table = { name, path: whole?.path, size, seed: isSeeded ? conversion.pathOf(root) : undefined };
+  return { table, parts };
+}
+
+/** What has come from this computer is small, and a project may have dozens of such binds. A volume cannot shrink. */
+function chooseSize({ volumes }: Destination, { name, binds, isFile, isSeeded }: BoundVolume): string {
+  const isSmall = isFile || isSeeded;
+  const wantedMebibytes = isFile && isSeeded ? 64 : 1_024;
+  const stored = volumes.find(
+    (each) => each.name === name && (each.own === undefined || binds.some(({ service }) => service === each.own?.service)),
+  );
+  const storedMebibytes = Math.ceil((stored?.sizeBytes ?? 0) / 2 ** 20);
+  if (!isSmall) return assumedSize;
+  const mebibytes = Math.max(wantedMebibytes, storedMebibytes);
+  return mebibytes % 1_024 === 0 ? `${mebibytes / 1_024}GiB` : `${mebibytes}MiB`;
+}
+
+function explain(conversion: Conversion, { root, name, binds, isSeeded, withheld }: BoundVolume, size: string): void {
+  const { place } = binds.find(({ isReadOnly }) => !isReadOnly)?.entry ?? conversion.project.root;
+  const becomes = `${conversion.pathOf(root)} becomes the volume ${name} of ${size}`;
+  if (isSeeded)
+    conversion.note(
+      "changed",
+      place,
+      `${becomes}, filled from an upload that viewers can read; your later edits reach each file that no container has changed`,
+      "if the service only reads it, add :ro: a service without volumes can run on any node, and is updated without a pause",
+    );
+  else if (withheld === undefined)
+    conversion.note(
+      "changed",
+      place,
+      `${becomes}, which starts empty`,
+      "to bring a Docker host's data: aether import data --help",
+    );
+  else
+    conversion.note(
+      "changed",
+      place,
+      `${becomes}, which starts EMPTY and gets no later edits: it is not uploaded, because ${withheld}`,
+      "to bring its files privately: aether import data --help, or aether workload cp FOLDER SERVICE:PATH",
+    );
+}
