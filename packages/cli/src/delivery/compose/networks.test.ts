@@ -8,7 +8,7 @@ import { projectWith } from "./testing/folder.ts";
 
 function convert(text: string, network: Partial<ClusterNetwork> = {}) {
   const call = { args: { file: projectWith({ "compose.yaml": text }) }, texts: () => [] } as unknown as Invocation;
-  const { blueprint, notes } = importProject(call, {}, {}, undefined, [], { ...usualNetwork, ...network });
+  const { blueprint, notes } = importProject(call, {}, {}, undefined, undefined, { ...usualNetwork, ...network });
   const templates = Object.fromEntries(
     blueprint.services.map(({ name, workload }) => [name, toSpec(workload.file, {}).template]),
   );

@@ -34,7 +34,9 @@ export async function execInVolume(
   if (order?.wanted !== "kept" || (order.holders?.primary ?? node) !== node)
     throw new Error(`the volume ${id} is not on ${node}`);
   if (setsOwners === true && process.getuid?.() !== 0)
-    throw new Error(`the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`);
+    throw new Error(
+      `the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`,
+    );
   const disks = await runtimes.driver(order);
   if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));

@@ -68,7 +68,9 @@ async function fill(filling: Filling, image: Image): Promise<boolean | undefined
     runTool("find", [`${volume}/`, "-mindepth", "1", "-maxdepth", "1", ...test], { timeout: 30_000 }).catch(() => "unreadable");
   const unfinished = await find("(", "-name", committed, "-o", "-name", replacing, ")", "-printf", "%f\\n");
   if (unfinished.includes(replacing))
-    throw new Error(`the import into its volume ${entry.name} was interrupted; repeat it: aether import data APPLICATION --replace`);
+    throw new Error(
+      `the import into its volume ${entry.name} was interrupted; repeat it: aether import data APPLICATION --replace`,
+    );
   if (unfinished.includes(committed)) await finishFill(volume);
   if (entry.fill === undefined && entry.seed === undefined && partsOf(task, entry).length === 0) return undefined;
   const isEmpty = (await find("!", "-name", draft, "-printf", "x", "-quit")) === "";
