@@ -47,7 +47,10 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",
     "workload (?:snapshot [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|auction)[a-z]+)",
   ].join("|"),
-  app: "ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment|access)[a-z]+|deploy (?:status|promote|rollback|resume|pause|complete)",
+  app: [
+    "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment|access)[a-z]+",
+    "deploy (?:status|promote|rollback|resume|pause|complete)",
+  ].join("|"),
   volume: "site replicate|volume (?:job cancel|backup [a-z]+|(?!create|list|job|backup)[a-z]+)",
 };
 
