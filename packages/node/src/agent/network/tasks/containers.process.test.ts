@@ -7,6 +7,11 @@ import { bootDockerGuest, startDockerd } from "../../../testing/guest/docker-gue
 import { guestObstacle, type Guest } from "../../../testing/guest/guest.ts";
 import { buildExampleImage } from "../../../testing/image-registry.ts";
 
+/** In the root cgroup the service would move all of the guest's processes into a child, which then cannot pass controllers on. */
+const startPodmanApi = `mkdir -p /run/podman /sys/fs/cgroup/podman-api
+  setsid sh -c 'echo 0 >/sys/fs/cgroup/podman-api/cgroup.procs; exec podman system service --time=0' >/dev/null 2>&1 &
+  until [ -S /run/podman/podman.sock ]; do kill -0 $!; sleep 1; done`;
+
 describe.skipIf(guestObstacle() !== null || process.env["AETHER_TESTS"] === "short")(
   "in a Debian guest",
   { timeout: 660_000 },
@@ -30,9 +35,7 @@ describe.skipIf(guestObstacle() !== null || process.env["AETHER_TESTS"] === "sho
 
     it.each(["podman", "docker"])("%s: a container with host access reaches its engine and its application", async (engine) => {
       if (engine === "docker") await needDockerd();
-      else
-        await guest.run(`mkdir -p /run/podman; setsid podman system service --time=0 >/dev/null 2>&1 &
-          until [ -S /run/podman/podman.sock ]; do kill -0 $!; sleep 1; done`);
+      else await guest.run(startPodmanApi);
       await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs hostAccess /var/tmp/${engine}-host`);
     });
 

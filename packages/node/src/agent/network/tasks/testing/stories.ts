@@ -207,7 +207,7 @@ async function hostAccess(): Promise<void> {
   await untilMatch(() => logOf(server), /at .*:80\n$/);
   const container = { privileged: true, hostNetwork: true, engineSocket: "/engine.sock" } as const;
   const script = `cat /etc/resolv.conf /etc/hosts; ${call(addresses.server, 80)}; exec busybox sleep 600`;
-  const client = await start(buildTask("client", { ...unlimited, container, command: ["sh", "-c", script] }, changes));
+  const client = await start(buildTask("client", { ...unlimited, container, user: "0", command: ["sh", "-c", script] }, changes));
   assert.equal(client.network?.link, "host");
   await untilMatch(() => logOf(client), /hello|refused/);
   for (const line of [/^hello$/m, /^240.0.0.5\s+db/m, /^nameserver 127.9.9.9$/m]) assert.match(logOf(client), line);
