@@ -10,6 +10,7 @@ import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
 import { tryConnection } from "./connect.ts";
+import { removeSeparation, separateContainers } from "./host/bridges.ts";
 import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
 import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
@@ -208,6 +209,7 @@ export class NodeNetwork {
     this.#isHostInDoubt = false;
     if (isInDoubt) await this.#forwarding.survey();
     await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment, this.#forwarding.guard));
+    await separateContainers(host, this.#folder, plan, isInDoubt);
     if (!isInDoubt) return;
     await connectHost(host, plan);
     await openIptables(host, plan.settings.port);
@@ -301,6 +303,7 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   await new Router(routerNamespace(dataDir), host).remove();
   await new HostForwarding(host, folder).restore();
   await openHostTable(dataDir, host).remove();
+  await removeSeparation(host, folder);
   await disconnectHost(host);
   await closeIptables(host);
   await changeFirewalld(host, "remove", Number(port));

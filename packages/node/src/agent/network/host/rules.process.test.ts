@@ -148,28 +148,35 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await expect.poll(() => held.exitCode).toBe(0);
   });
 
-  it.each([0, 1])("keeps containers on one bridge apart, but for those of one application (br_netfilter: %i)", async (isFiltered) => {
-    const subnet = `10.89.${isFiltered + 1}`;
-    const bridge = `bridge${isFiltered}`;
-    const inside = (name: string): Programs => site.host(`${name}${isFiltered}`);
-    await site.host("n1").ip([`link add name ${bridge} up type bridge`, `address add ${subnet}.1/24 dev ${bridge}`]);
-    // Without that module no bridge is filtered.
-    await site.host("n1").setNet({ "bridge/bridge-nf-call-iptables": isFiltered }).catch(() => undefined);
-    for (const [index, name] of (["cart", "till", "blog"] as const).entries()) {
-      const namespace = `${name}${isFiltered}`;
-      const link = `link add name ${namespace} up master ${bridge} type veth peer name eth0 netns ${namespace}`;
-      await site.host("n1").ip([`netns add ${namespace}`, link]);
-      await inside(name).ip(["link set eth0 up", `address add ${subnet}.${index + 2}/24 dev eth0`]);
-      await attach(name, { identity: { source: `${subnet}.${index + 2}` } });
-    }
-    await site.serve(inside("cart"), [5432]);
-    const targets = [`tcp:${subnet}.2:5432`, `udp:${subnet}.2:5432`];
-    const expectSeen = (name: string, seen: string) => expectCalls(inside(name), Object.fromEntries(targets.map((to) => [to, seen])));
-    await Promise.all([expectSeen("till", `${subnet}.3`), expectSeen("blog", "silent")]);
-    await obey("counting");
-    await expectSeen("blog", `${subnet}.4`);
-    await obey("enforcing");
-  });
+  it.each([0, 1])(
+    "keeps containers on one bridge apart, but for those of one application (br_netfilter: %i)",
+    async (isFiltered) => {
+      const subnet = `10.89.${isFiltered + 1}`;
+      const bridge = `bridge${isFiltered}`;
+      const inside = (name: string): Programs => site.host(`${name}${isFiltered}`);
+      await site.host("n1").ip([`link add name ${bridge} up type bridge`, `address add ${subnet}.1/24 dev ${bridge}`]);
+      // Without that module no bridge is filtered.
+      await site
+        .host("n1")
+        .setNet({ "bridge/bridge-nf-call-iptables": isFiltered })
+        .catch(() => undefined);
+      for (const [index, name] of (["cart", "till", "blog"] as const).entries()) {
+        const namespace = `${name}${isFiltered}`;
+        const link = `link add name ${namespace} up master ${bridge} type veth peer name eth0 netns ${namespace}`;
+        await site.host("n1").ip([`netns add ${namespace}`, link]);
+        await inside(name).ip(["link set eth0 up", `address add ${subnet}.${index + 2}/24 dev eth0`]);
+        await attach(name, { identity: { source: `${subnet}.${index + 2}` } });
+      }
+      await site.serve(inside("cart"), [5432]);
+      const targets = [`tcp:${subnet}.2:5432`, `udp:${subnet}.2:5432`];
+      const expectSeen = (name: string, seen: string) =>
+        expectCalls(inside(name), Object.fromEntries(targets.map((to) => [to, seen])));
+      await Promise.all([expectSeen("till", `${subnet}.3`), expectSeen("blog", "silent")]);
+      await obey("counting");
+      await expectSeen("blog", `${subnet}.4`);
+      await obey("enforcing");
+    },
+  );
 
   it("keeps its counts of refusals through a restart of the agent, also those that no agent has read", async () => {
     const callOther = () => expectCalls(site.instance("n1", "web.0.1"), { [`tcp:${instances.other.address}:80`]: "refused" });

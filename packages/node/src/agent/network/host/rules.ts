@@ -23,6 +23,7 @@ import {
   renderChain,
   ruleWith,
 } from "../rule-text.ts";
+import { listContainerAddresses, listContainerFamilies } from "./bridges.ts";
 import type { ForwardingGuard } from "./forwarding.ts";
 
 type Identified = PlannedInstance & { readonly identity: TaskIdentity };
@@ -46,6 +47,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
   const known = { ...environment, nodePorts };
   const closedPorts = nodePorts.filter(({ isPublished }) => isPublished !== true);
   const elements = closedPorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
+  const families = listContainerFamilies(plan);
   const chains = {
     prerouting: [`type filter hook prerouting priority ${priorities.identify}`, ...tasks.flatMap(identifyContainer)],
     output: [
@@ -62,7 +64,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
     sources: sourceRules(plan, tasks, environment),
     private_ports: privatePortRules(plan),
     refuse: rejectRules,
-    ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known)])),
+    ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known, families)])),
   };
   const parts = [
     `  ${refusedSet("mark")}`,
@@ -127,13 +129,13 @@ function privatePortRules({ settings, instances }: NetworkPlan): readonly string
   ];
 }
 
-const listContainerAddresses = (instances: readonly PlannedInstance[]): readonly string[] =>
-  instances.flatMap(({ identity }) =>
-    identity !== undefined && "source" in identity ? filterVersion(4, [identity.source]) : [],
-  );
-
 /** A task's first packet of each connection. In the mode counting, the same is counted and nothing is refused. */
-function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnvironment): readonly string[] {
+function taskRules(
+  task: Identified,
+  plan: NetworkPlan,
+  environment: HostEnvironment,
+  families: readonly (readonly string[])[],
+): readonly string[] {
   const refuse = (match: string, reason: Refusal["reason"]): readonly string[] => [
     `${match} meta mark set ${refusalReasons.indexOf(reason)} update @refused { ct mark . ${destination} . meta mark }`,
     "meta mark set 0",
@@ -141,12 +143,15 @@ function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnviron
   ];
   const declared = listDeclared(task, plan, environment).map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
   const resolvers = filterVersion(4, environment.resolvers);
+  const [own = ""] = listContainerAddresses([task]);
+  const family = families.filter((addresses) => addresses.includes(own)).flat();
   return [
     `ct mark set ${markOf(task)}`,
     // Other rules decide about these, also where `blocked` has a subnet around them.
     `ip daddr ${lastingRange} accept`,
     ...ruleWith(declared, (list) => `${destination} ${list} accept`),
     ...ruleWith(task.ports.map(portText), (list) => `fib daddr type local meta l4proto . th dport ${list} accept`),
+    ...ruleWith(family, (list) => `ip daddr ${list} accept`),
     ...refuse(`${destination} @node_ports`, "not-used"),
     // This comes first, since a program that listens on all addresses also answers at the host's own in the range.
     "jump private_ports",
