@@ -5,6 +5,7 @@
 import { systemClock, type Clock } from "@aether/cloud/internal/contract/clock";
 import { Connection, type Endpoint, type Headers, type Reply, type Request } from "./connection.ts";
 import { quote } from "./quote.ts";
+import { isRefused, Refused } from "./refused.ts";
 
 export interface Credentials {
   readonly user: string;
@@ -32,18 +33,6 @@ export interface Pace extends Pick<Clock, "sleep"> {
   readonly exchangeMs: number;
 }
 export const realPace: Pace = { sleep: systemClock.sleep, exchangeMs: 15_000 };
-
-export class Refused extends Error {
-  readonly reply: Reply;
-
-  constructor(message: string, reply: Reply) {
-    super(message);
-    this.reply = reply;
-  }
-}
-
-export const isRefused = (error: unknown, ...statuses: readonly number[]): error is Refused =>
-  error instanceof Refused && statuses.includes(error.reply.status);
 
 export const hasBusyStatus = ({ status }: Reply): boolean => status === 503 || status === 429;
 

@@ -5,7 +5,8 @@
 import type { SlotSeen } from "@aether/core/internal/fencing/chassis/events";
 import type { Reply } from "../bmc/connection.ts";
 import { at, listAt, objectAt, textAt } from "../bmc/json.ts";
-import { isRefused, type Session } from "../bmc/session.ts";
+import { isRefused } from "../bmc/refused.ts";
+import type { Session } from "../bmc/session.ts";
 import type { Blade, Trunk, Vendor } from "./driver.ts";
 import { allPages, awaitTask, named, requiredList, requiredText } from "./resources.ts";
 

@@ -1,7 +1,7 @@
 /** Waits until a fence device (a "switch") has carried out a power order. */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
-import { isRefused } from "../bmc/session.ts";
+import { isRefused } from "../bmc/refused.ts";
 import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
 export const pollMs = 1_000;

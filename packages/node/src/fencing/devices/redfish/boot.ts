@@ -1,7 +1,8 @@
 /** The one-time boot override of a system (DMTF's schema ComputerSystem), and where vendors differ from it. */
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { at, listAt, textAt } from "../../bmc/json.ts";
-import { isRefused, type Session } from "../../bmc/session.ts";
+import { isRefused } from "../../bmc/refused.ts";
+import type { Session } from "../../bmc/session.ts";
 import type { BootControl, BootDevice } from "../fence-device.ts";
 import { prepareDellImport, importVirtualCdBoot } from "./dell-boot.ts";
 import { linkAt, fetchManagers, patch } from "./service.ts";

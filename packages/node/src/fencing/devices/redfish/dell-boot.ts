@@ -3,7 +3,8 @@
  * need an imported configuration (openstack/ironic, drac/boot.py and redfish/boot.py; openstack/sushy, oem/dell).
  */
 import { at, listAt, objectAt, textAt } from "../../bmc/json.ts";
-import { isRefused, type Session } from "../../bmc/session.ts";
+import { isRefused } from "../../bmc/refused.ts";
+import type { Session } from "../../bmc/session.ts";
 import type { BootDevice } from "../fence-device.ts";
 
 export interface DellImport {

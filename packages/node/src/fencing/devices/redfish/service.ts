@@ -1,7 +1,8 @@
 /** What all Redfish services share (DMTF DSP0266): links, sessions, actions and power states. */
 import { realUuid } from "@aether/core/internal/metal/hardware/identity";
 import { at, listAt, textAt } from "../../bmc/json.ts";
-import { basicLogin, hasBusyStatus, isRefused, Refused, type Dialect, type Session } from "../../bmc/session.ts";
+import { isRefused, Refused } from "../../bmc/refused.ts";
+import { basicLogin, hasBusyStatus, type Dialect, type Session } from "../../bmc/session.ts";
 import type { PowerReading } from "../fence-device.ts";
 import { explain, classifyError } from "./quirks.ts";
 

@@ -1,6 +1,7 @@
 /** The virtual drives of a system (DMTF's schema VirtualMedia). testing/profiles.ts has the BMCs that each rule is for, with sources. */
 import { at, listAt, textAt } from "../../bmc/json.ts";
-import { isRefused, type Session } from "../../bmc/session.ts";
+import { isRefused } from "../../bmc/refused.ts";
+import type { Session } from "../../bmc/session.ts";
 import type { BootDevice } from "../fence-device.ts";
 import { bootsOnlyFirstDrive } from "./dell-boot.ts";
 import { linkAt, linksIn, fetchManagers, patch } from "./service.ts";
