@@ -1,11 +1,11 @@
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { emptyView, nextView } from "../../link/view.ts";
 import { hostNames, NodeNames } from "./node-names.ts";
 
-const namesWith = (now: () => number) =>
+const namesWith = (now: () => number, more: object = {}) =>
   new NodeNames({
     folder: { path: "/nowhere" } as AgentFolder,
     key: "key",
@@ -13,6 +13,7 @@ const namesWith = (now: () => number) =>
     clock: { now, after: () => () => undefined },
     launcher: { locate: () => expect.unreachable() },
     supervisor: () => ({ recordOf: () => undefined, tasks: [] }),
+    ...more,
   });
 
 it("an alias has its service's address, if that has one", () => {
@@ -76,4 +77,37 @@ it("below feature level 6 a task waits for no lasting address, and none takes th
   expect([awaitedAt(6), awaitedAt(5)]).toEqual(["db", undefined]);
   const attached = await names.attach(task);
   expect([attached.serviceAddresses, attached.serviceVariables?.["AETHER_SERVICE_DB_PORT"]]).toEqual([{}, "5432"]);
+});
+
+it("passes over the endpoints only when one of them, a path or the network's part of the view has changed", async () => {
+  const hasBeenOpen = vi.fn<() => boolean>(() => true);
+  let changePath = (): void => undefined;
+  const onPathChange = (listener: () => void) => (changePath = listener);
+  const network = { tunnels: { hasBeenOpen }, onPathChange, setEnvironment: async () => undefined };
+  const names = namesWith(() => 0, { node: "n1", network, upstreams: [] });
+  const endpoint = { node: "n2", pool: "default", host: "192.0.2.2", address: "10.112.2.10", ports: [] };
+  let view = emptyView;
+  function obey(things: object): void {
+    view = { ...view, things: { ...view.things, ...things } };
+    names.obey({ view, leaseUntil: 0 });
+  }
+  async function countPasses(change: () => unknown): Promise<number> {
+    hasBeenOpen.mockClear();
+    change();
+    await vi.dynamicImportSettled();
+    return hasBeenOpen.mock.calls.length;
+  }
+  const broadcast = (things: Record<string, unknown>) => () => names.take({ whole: false, things, removed: [] });
+  await countPasses(() =>
+    obey({
+      "cluster/test": { network: { mode: "counting" } },
+      "network-node/n1": { blocks: ["10.112.1.0"], keys: {} },
+      "network-address/10.112.2.10": { placement: "db.0.1", groups: [] },
+    }),
+  );
+  expect(await countPasses(broadcast({ "endpoint/db.0.1": endpoint }))).toBe(1);
+  expect(await countPasses(broadcast({ "agent/n3": { host: "192.0.2.3" } }))).toBe(0);
+  expect(await countPasses(() => obey({ "volume/data": {} }))).toBe(0);
+  expect(await countPasses(() => obey({ "network-address/10.112.2.11": { placement: "db.1.1", groups: [] } }))).toBe(1);
+  expect(await countPasses(changePath)).toBe(1);
 });

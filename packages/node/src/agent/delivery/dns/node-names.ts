@@ -9,6 +9,7 @@ import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
+import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
@@ -29,6 +30,7 @@ import { atPrivateAddress, Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
 import { hasInterface, NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
+import { differsInNetwork } from "./network-things.ts";
 import type { PrivateNames } from "./private-names.ts";
 import { dnsPort } from "./resolv-conf.ts";
 import { hasStandIn, startStandIn } from "./stand-in.ts";
@@ -105,16 +107,24 @@ export class NodeNames {
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
     this.#leaseUntil = leaseUntil;
     this.#hasAddresses = (view.level ?? 0) >= 6;
-    if (view === this.#view) return;
+    const before = this.#view;
+    if (view === before) return;
     this.#view = view;
     const wasInNetwork = this.#isInNetwork;
     const mode = portPolicyInView.entries(view)[0]?.[1].network?.mode;
     const hasRouter = networkNodesInView.get(view, this.#options.node ?? "")?.keys !== undefined;
     this.#isInNetwork = mode !== undefined;
     this.directory.hasApplicationPeers = mode === "enforcing" && hasRouter;
-    if (this.directory.takeView(view)) this.#file.changed();
-    if (this.#isInNetwork || wasInNetwork) this.directory.forget();
-    void this.#followNetwork();
+    const hasNewEndpoints = this.directory.takeView(view);
+    if (hasNewEndpoints) this.#file.changed();
+    if (!(this.#isInNetwork || wasInNetwork) || !(hasNewEndpoints || differsInNetwork(before, view))) return;
+    this.directory.forget();
+    void this.#followChange();
+  }
+
+  async #followChange(): Promise<void> {
+    (await this.#privateNames)?.forgetNodePorts();
+    await this.#followNetwork();
   }
 
   async #followNetwork(): Promise<void> {
@@ -128,7 +138,7 @@ export class NodeNames {
     return (this.#privateNames ??= import("./private-names.ts").then(({ PrivateNames }) => {
       network.onPathChange(() => {
         this.directory.onChange();
-        void this.#followNetwork();
+        void this.#followChange();
       });
       const view = () => this.#view ?? { things: {} };
       const tasks = () => supervisor().tasks;
@@ -147,11 +157,13 @@ export class NodeNames {
   /** Takes the changes of endpoints and service addresses that a member has broadcast. */
   take(changes: Changes): void {
     this.directory.take(changes);
+    const things = [...changes.removed, ...Object.keys(changes.things)];
     // After a crash, a name that the file lacked would lead to another application's service.
-    this.#file.changed([...changes.removed, ...Object.keys(changes.things)].some(isNameThing));
-    void this.#followNetwork();
+    this.#file.changed(things.some(isNameThing));
+    if (changes.whole || things.some((thing) => endpointsInView.owns(thing))) void this.#followChange();
+    const mayHaveNewPeer = changes.whole || things.some((thing) => addressesInView.owns(thing) || isNameThing(thing));
     // The resolver gives out a new peer's lasting address at once, so that must not wait for the next check.
-    if (this.directory.hasApplicationPeers) void this.#followPeers();
+    if (this.directory.hasApplicationPeers && mayHaveNewPeer) void this.#followPeers();
   }
 
   /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */

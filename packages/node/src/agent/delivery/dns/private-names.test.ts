@@ -186,6 +186,7 @@ describe("a lasting address", () => {
     const target = async () => (await serve("acme"))?.forwards[0]?.sides[0]?.instances[0]?.host;
     expect([await target(), environment.nodePorts]).toEqual(["192.0.2.2", []]);
     open.add("10.112.2.10");
+    names.forgetNodePorts();
     await names.follow();
     expect([await target(), environment.nodePorts]).toMatchObject([
       "10.112.2.10",

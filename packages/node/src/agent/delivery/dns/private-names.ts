@@ -42,6 +42,8 @@ export class PrivateNames {
   readonly #privateZones = new WeakMap<Zone, Zone>();
   readonly #placedByView = new WeakMap<object, ReadonlyMap<string, Endpoint>>();
   #served: NetworkEnvironment["lasting"] = [];
+  /** Listing them takes a pass over all endpoints. */
+  #nodePorts: NetworkEnvironment["nodePorts"] | undefined;
   #published: Partial<NetworkEnvironment> = {};
   #publishing: Promise<void> = Promise.resolve();
 
@@ -73,8 +75,14 @@ export class PrivateNames {
     // After a boot the address does not exist until the router does. The next call tries again.
     const listening = resolver.listenAt(paths.sources.agent, this.#answer).catch(() => undefined);
     const resolvers = resolver.servers.filter((host) => host !== paths.sources?.agent);
-    await this.#publish({ nodePorts: this.#listNodePorts(paths), resolvers, resolverPort: unprivilegedDnsPort });
+    this.#nodePorts ??= this.#listNodePorts(paths);
+    await this.#publish({ nodePorts: this.#nodePorts, resolvers, resolverPort: unprivilegedDnsPort });
     await listening;
+  }
+
+  /** Call it before `follow` when an endpoint, a path or the network's part of the view has changed. */
+  forgetNodePorts(): void {
+    this.#nodePorts = undefined;
   }
 
   /** For a task with an interface. */
