@@ -5,8 +5,9 @@
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { hostInterface } from "../../host-interface.ts";
 import type { NetworkPlan, HostEnvironment } from "../ports.ts";
-import type { Programs } from "../programs.ts";
 import { instanceInterface, taskNamespace, uplinkInterface } from "./names.ts";
+import { namespacePath, type Programs } from "../programs.ts";
+import { ScriptQueue } from "../script-queue.ts";
 import { buildTable, renderChange, type RouterTable } from "./table.ts";
 
 /** `ofPid`: the veth goes into the namespace of this process. `name`: of a tap on the host. */
@@ -34,10 +35,13 @@ const netSettings = {
   "ipv4/ip_forward": 1,
 };
 
+const ipScript = (commands: readonly string[]): string => `ip -batch - <<'END'\n${commands.join("\n")}\nEND`;
+
 export class Router {
   readonly name: string;
   readonly programs: Programs;
   readonly #host: Programs;
+  readonly #scripts: ScriptQueue;
   /** Undefined while it is not known what the kernel has. */
   #table: RouterTable | undefined;
   #routes: ReadonlyMap<string, string> = new Map();
@@ -46,6 +50,7 @@ export class Router {
     this.name = name;
     this.programs = host.inNamespace(name);
     this.#host = host;
+    this.#scripts = new ScriptQueue(host);
   }
 
   /** `interfaces`: the placements whose interface exists. */
@@ -79,10 +84,10 @@ export class Router {
     if (request.kind === "tap")
       return this.#host.ip([`link set dev ${request.name} netns ${this.name} name ${name} ${settings} up`]);
     const namespace = taskNamespace(this.name, placement);
-    await this.#host.ip([
+    const outside = [
       request.ofPid === undefined ? `netns add ${namespace}` : `netns attach ${namespace} ${request.ofPid}`,
       `link add ${name} netns ${this.name} ${settings} up type veth peer name eth0 mtu ${instanceMtu} netns ${namespace}`,
-    ]);
+    ];
     const { gateway } = sharedAddresses(range);
     const inside = [
       "link set lo up",
@@ -90,7 +95,7 @@ export class Router {
       `address add ${address}/32 dev eth0`,
       `route add default via ${gateway} dev eth0 onlink`,
     ];
-    await this.#host.inNamespace(namespace).ip(inside);
+    await this.#scripts.run(`${ipScript(outside)}\nnsenter --net=${namespacePath(namespace)} ${ipScript(inside)}`);
   }
 
   /** Removes what is there of the placement's interface and namespace. */

@@ -25,7 +25,7 @@ import { readSubnets } from "./networks.ts";
 import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
-import { removeHolder, startHolder } from "./holder.ts";
+import { createHolder, removeHolder, startHolder } from "./holder.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 
 interface Daemon {
@@ -77,6 +77,17 @@ export class DockerEngine implements Engine {
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
     await this.remove(task);
     await this.prepare(task);
+    if (hasOwnInterface(task)) await createHolder(task);
+    // The holder's start takes as long as all that is needed to create the container, so the two run side by side.
+    const joining = hasOwnInterface(task) ? joinThroughHolder(task, inputs) : Promise.resolve();
+    const launching = this.#launch(task, inputs, imageId, joining);
+    // After a failure the caller removes the task, which must not meet a holder that is still starting.
+    await Promise.allSettled([joining, launching]);
+    await launching;
+    await this.#awaitStart(task);
+  }
+
+  async #launch(task: Task, inputs: Inputs, imageId: string, joining: Promise<void>): Promise<void> {
     const name = containerName(task);
     const { CgroupDriver } = await readDaemon();
     const image = await readImageConfig(imageId);
@@ -85,19 +96,15 @@ export class DockerEngine implements Engine {
       ...(await this.#writeSecrets(task, inputs, image)),
       ...(await bindEngineSocket(task, "docker")),
     ];
-    if (hasOwnInterface(task)) {
-      const ofPid = await startHolder(task);
-      await inputs.joinNetwork?.({ kind: "veth", ofPid });
-    }
     await this.#launcher.startThroughDaemon(task, async () => {
       const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups: [cgroup] });
       const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
       await docker("POST", `/containers/create?name=${name}`, { json });
       await giveToUser(name, task.template.user ?? image.User ?? "", binds);
+      await joining;
       return { cgroup, command: attachCommand(name, cgroup), environment: toolEnvironment(), cwd: task.folder };
     });
-    await this.#awaitStart(task);
   }
 
   async observe(task: Task, seen: Observation): Promise<Observation> {
@@ -178,6 +185,11 @@ export class DockerEngine implements Engine {
     await this.remove(task);
     throw new Error("Docker has started the container outside of the agent's cgroup; run both directly on this machine");
   }
+}
+
+async function joinThroughHolder(task: Task, inputs: Inputs): Promise<void> {
+  const ofPid = await startHolder(task);
+  await inputs.joinNetwork?.({ kind: "veth", ofPid });
 }
 
 async function readDaemon(): Promise<Daemon> {

@@ -21,10 +21,13 @@ let importing: Promise<void> | undefined;
 
 export const holderName = (task: Task): string => `${containerName(task)}-network`;
 
-/** Resolves with the pid of its process. */
-export async function startHolder(task: Task): Promise<number> {
+export async function createHolder(task: Task): Promise<void> {
   await (importing ??= importImage().finally(() => (importing = undefined)));
   await docker("POST", `/containers/create?name=${holderName(task)}`, { json: buildConfig(task) });
+}
+
+/** Resolves with the pid of its process. */
+export async function startHolder(task: Task): Promise<number> {
   await docker("POST", `/containers/${holderName(task)}/start`);
   const { State } = await inspect<{ readonly State: { readonly Pid: number } }>(`/containers/${holderName(task)}/json`);
   if (State.Pid === 0) throw new Error(`the container that holds its network has ended; see: docker inspect ${holderName(task)}`);
