@@ -334,6 +334,20 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
     expect((await site.host("n1").run(["iptables", "-S"])).match(/aether-network/g)).toHaveLength(4);
   });
 
+  it("mends lost forwarding, routes and iptables rules at the next check", async () => {
+    const host = site.host("n1");
+    const forwarding = "/proc/sys/net/ipv4/conf/aether0/forwarding";
+    const read = () => host.run(["sh", "-c", `cat ${forwarding}; ip route; iptables -S | sort`]);
+    const intact = await read();
+    const losses = [hasIptables ? "iptables -F" : [], `echo 0 >${forwarding}`, "ip route flush dev aether0"];
+    await agentOf("n1").check();
+    for (const loss of losses.flat()) {
+      await host.run(["sh", "-ec", loss]);
+      await agentOf("n1").check();
+      expect(await read(), loss).toBe(intact);
+    }
+  });
+
   it("makes no router on a host whose own network lies in the range", async () => {
     const agent = site.startAgent("stranger", () => environmentOf("n1"));
     const view = buildView("enforcing");

@@ -2,6 +2,7 @@
  * A node's part of the private network. It keeps the router, the host's side and the tunnels equal to the plan, which follows from the view
  * and the attached tasks. Everything stays in the kernel when the agent stops, and the next agent goes on from there.
  */
+import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ConnectAnswer, ConnectRequest, NetworkReport } from "@aether/core/internal/network/protocol/report";
@@ -16,6 +17,7 @@ import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
 import { renderHostRules } from "./host/rules.ts";
+import { HostWatch } from "./host/watch.ts";
 import { planNetwork, type Attachment } from "./plan.ts";
 import type { NetworkPlan, HostEnvironment, Tunnels } from "./ports.ts";
 import { namespacePath, type Programs } from "./programs.ts";
@@ -57,13 +59,18 @@ export class NodeNetwork {
   readonly #router: Router;
   readonly #hostTable: KeptTable;
   readonly #forwarding: HostForwarding;
+  readonly #hostWatch: HostWatch;
   readonly #attached: Map<string, Attached>;
   readonly #refusals: RefusalCounts;
   #view: Pick<View, "epoch" | "things"> | undefined;
   /** The plan that the kernel has. */
   #applied: NetworkPlan | undefined;
+  /** The tables that may have counted a refusal since their last reading. At first those of an earlier agent may have. */
+  #counting = { router: true, host: true };
   #fault: string | undefined;
   #storedEnvironment: string | undefined;
+  /** The report and the plan as of the last `onChange`. */
+  #announced: unknown;
   #isHostInDoubt = true;
   #lastUpdate: Promise<void> = Promise.resolve();
   #isUpdateQueued = false;
@@ -77,12 +84,15 @@ export class NodeNetwork {
     this.#forwarding = new HostForwarding(host, this.#folder);
     this.#hostTable.onDeleted = () => void this.#verifyAndUpdate();
     this.#refusals = new RefusalCounts(JSON.parse(this.#folder.read(refusalsFile) || "[]") as readonly CountedRefusal[]);
+    this.#hostWatch = new HostWatch(host);
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
     this.#attached = new Map(stored.map((attached) => [attached.placement, attached]));
   }
 
   /** Resolves when the kernel has the view, or has failed to take it. */
   obey(view: Pick<View, "epoch" | "things">): Promise<void> {
+    // Each renewal of the lease brings the same view again.
+    if (view === this.#view) return this.#lastUpdate;
     this.#view = view;
     return this.update();
   }
@@ -139,6 +149,7 @@ export class NodeNetwork {
   /** Call it every few seconds. It counts refusals, brings back what another program has removed, and repeats what has failed. */
   async check(): Promise<void> {
     if (this.#applied !== undefined) await this.#countRefusals(this.#applied);
+    if (!(await this.#hostWatch.isRepairDue(this.#forwarding.guard.from))) return this.update();
     this.#isHostInDoubt = true;
     await this.#verifyAndUpdate();
   }
@@ -171,9 +182,18 @@ export class NodeNetwork {
         this.#router.forget();
         this.#isHostInDoubt = true;
       }
-      this.#options.onChange();
+      this.#announce();
     });
     return this.#lastUpdate;
+  }
+
+  /** Names, entrance and receipts all work anew at `onChange`, so it is called only if something that they read differs. */
+  #announce(): void {
+    const { own, peers, instances } = this.#applied ?? {};
+    const state = { report: this.report(), own, peers, instances };
+    if (isDeepStrictEqual(state, this.#announced)) return;
+    this.#announced = state;
+    this.#options.onChange();
   }
 
   /** Leaves the network running. */
@@ -201,6 +221,8 @@ export class NodeNetwork {
       await tunnels.apply(plan);
     }
     this.#applied = plan;
+    const { router, host } = findCounting(plan);
+    this.#counting = { router: router || this.#counting.router, host: host || this.#counting.host };
   }
 
   async #applyToHost(plan: NetworkPlan, environment: HostEnvironment): Promise<void> {
@@ -251,11 +273,14 @@ export class NodeNetwork {
     await add().catch(() => this.#router.removeInterface(placement).then(add));
   }
 
-  async #countRefusals({ settings }: NetworkPlan): Promise<void> {
-    const inRouter = await takeRefusals(this.#router.programs, routerTable).catch(() => []);
-    const onHost = await takeRefusals(this.#options.host, this.#hostTable.name).catch(() => []);
+  /** Each reading takes a process, so a table is read only while it has a task to count for, and once more after that. */
+  async #countRefusals(plan: NetworkPlan): Promise<void> {
+    const counting = this.#counting;
+    this.#counting = findCounting(plan);
+    const inRouter = counting.router ? await takeRefusals(this.#router.programs, routerTable).catch(() => []) : [];
+    const onHost = counting.host ? await takeRefusals(this.#options.host, this.#hostTable.name).catch(() => []) : [];
     for (const refusal of inRouter) this.#count(refusal, false);
-    for (const refusal of onHost) this.#count(refusal, settings.mode === "counting");
+    for (const refusal of onHost) this.#count(refusal, plan.settings.mode === "counting");
     if (inRouter.length + onHost.length > 0) this.#folder.write(refusalsFile, JSON.stringify(this.#refusals.counted));
   }
 
@@ -309,6 +334,11 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   await changeFirewalld(host, "remove", Number(port));
   await folder.clear();
 }
+
+const findCounting = ({ instances }: NetworkPlan) => ({
+  router: instances.length > 0,
+  host: instances.some(({ link }) => link === "host"),
+});
 
 function openHostTable(dataDir: string, host: Programs): KeptTable {
   const nft = (...words: readonly string[]) => host.run(["nft", ...words]);

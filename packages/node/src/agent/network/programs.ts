@@ -1,4 +1,5 @@
 /** Runs `ip`, `nft` and other programs in the host's network namespace, or in a named one. */
+import { readFile } from "node:fs/promises";
 import { runTool } from "../workloads/runtime/tool.ts";
 
 const timeoutMs = 20_000;
@@ -30,6 +31,12 @@ export class Programs {
 
   async list<Item>(...words: readonly string[]): Promise<readonly Item[]> {
     return JSON.parse((await this.run(["ip", "-json", ...words])) || "[]") as readonly Item[];
+  }
+
+  /** The trimmed text of a file in /proc, or "". It takes no process in the agent's own namespace. */
+  async read(path: string): Promise<string> {
+    const reading = this.prefix.length === 0 ? readFile(path, "utf8") : this.run(["cat", path]);
+    return (await reading.catch(() => "")).trim();
   }
 
   /** Sets values below /proc/sys/net, such as "ipv4/ip_forward". Minimal hosts lack the program sysctl. */

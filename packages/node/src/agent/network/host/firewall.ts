@@ -21,6 +21,12 @@ export async function openIptables(host: Programs, port: number): Promise<void> 
   }
 }
 
+/** Whether the chains have kept rules of `openIptables`. Undefined if iptables is missing. */
+export async function hasIptablesRules(host: Programs): Promise<boolean | undefined> {
+  const present = await listOwnRules(host, "iptables");
+  return present && ["INPUT", "FORWARD"].every((chain) => present.some((rule) => rule.startsWith(chain)));
+}
+
 export async function closeIptables(host: Programs): Promise<void> {
   for (const program of programs)
     for (const rule of (await listOwnRules(host, program)) ?? []) await change(host, program, "-D", rule);
