@@ -5,6 +5,7 @@ import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
 import { addressesBlock, namesBlock } from "./names/tables.ts";
+import { networkBlock } from "./network/tables.ts";
 import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import { machinesBlock } from "./machines/tables.ts";
@@ -61,6 +62,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   fencing: fencingBlock,
   names: namesBlock,
   addresses: addressesBlock,
+  network: networkBlock,
   volumes: volumesBlock,
   migration: migrationBlock,
   volumecopy: volumeMigrationBlock,

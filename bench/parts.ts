@@ -22,6 +22,7 @@ import { measureMigration } from "./migration/measure.ts";
 import { measureVolumeMigration } from "./migration/volume.ts";
 import { measureAddresses } from "./names/addresses.ts";
 import { measureNames } from "./names/measure.ts";
+import { measureNetwork } from "./network/measure.ts";
 import { measureNomad } from "./nomad/measure.ts";
 import { measureCommits, measureReads } from "./points.ts";
 import { measureReplay } from "./replay.ts";
@@ -188,6 +189,15 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.4,
     scene: null,
     measure: measureAddresses,
+  }),
+  part({
+    name: "network",
+    about:
+      "the private network beside a veth and WireGuard by hand, and what it adds to starts (needs root, wrk and npm run test:tools)",
+    minutes: 3.5,
+    quickMinutes: 1.5,
+    scene: null,
+    measure: measureNetwork,
   }),
   part({
     name: "volumes",

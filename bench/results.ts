@@ -6,6 +6,7 @@ import type { AuctionsData } from "./auctions/figures.ts";
 import type { DeployData } from "./deploy/tables.ts";
 import type { FencingData } from "./fencing/figures.ts";
 import type { AddressesData, NamesData } from "./names/figures.ts";
+import type { NetworkData } from "./network/figures.ts";
 import type { MachinesData } from "./machines/tables.ts";
 import type { RolloutsData } from "./rollouts/tables.ts";
 import type { DashboardData } from "./dashboard/tables.ts";
@@ -252,6 +253,7 @@ export interface Results {
   readonly fencing: FencingData;
   readonly names: NamesData;
   readonly addresses: AddressesData;
+  readonly network: NetworkData;
   readonly volumes: VolumesData;
   readonly migration: MigrationData;
   readonly volumecopy: VolumeMigrationData;

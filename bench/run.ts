@@ -28,7 +28,7 @@ function help(): string {
     "",
     "Parts (all, when none is named), and about how long each takes:",
     ...parts.map(({ name, minutes, about }) => row(name, `${minutes} min`, about)),
-    row("page", "", "writes the tables in docs/evidence and the curves from the results of the parts"),
+    row("page", "", "writes the tables in docs/evidence and the curves from the results, after any parts that are named"),
     ...Object.keys(separate).map((name) => row(name, "", `runs bench/${separate[name]?.slice(2)}`)),
     "",
     "Options:",
@@ -50,13 +50,13 @@ async function main(args: readonly string[]): Promise<number> {
     await import(program);
     return 0;
   }
-  if (first === "page") {
-    writePages(request.options.out);
-    return 0;
-  }
-  const unknown = request.parts.filter((name) => !parts.some((part) => part.name === name));
+  const asked = request.parts.filter((name) => name !== "page");
+  const writesPages = request.parts.includes("page");
+  const unknown = asked.filter((name) => !parts.some((part) => part.name === name));
   if (unknown.length > 0) return usage(`there is no part called ${unknown.join(", ")}`);
-  return measure(request, args);
+  const exitCode = writesPages && asked.length === 0 ? 0 : await measure({ ...request, parts: asked }, args);
+  if (writesPages) writePages(request.options.out);
+  return exitCode;
 }
 
 function usage(why: string): number {

@@ -58,6 +58,11 @@ export const tools: readonly Tool[] = [
     unpack: ["docker.io", "containerd", "runc"],
     folder: "aether-docker",
   },
+  {
+    for: "podman's starts in the benchmark of the private network",
+    unpack: ["podman", "conmon", "crun", "libyajl2", "libgpgme11", "golang-github-containers-common"],
+    folder: "aether-podman",
+  },
   { for: "charts and wheels of role bundles", bare: ["python3-pip"], conda: "kubernetes-helm", folder: "aether-helm" },
   {
     for: "ports between containers' networks",

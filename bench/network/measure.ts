@@ -1,0 +1,39 @@
+/** The part `network`. The method is in docs/evidence/benchmarks/network.md. */
+import { isOnPath } from "../../.ci/tools/environment.ts";
+import { step } from "../agents/meters.ts";
+import type { Stage } from "../stage.ts";
+import type { NetworkData, Rates, RuntimeName, Start, StartTimes } from "./figures.ts";
+import { hasEngine, runInSandbox } from "./sandbox.ts";
+
+const modes = ["off", "enforcing"] as const;
+
+export async function measureNetwork({ options: { quick } }: Stage): Promise<NetworkData> {
+  const missing = ["wrk", "nginx", "nft", "wg"].filter((program) => !isOnPath(program));
+  if (missing.length > 0) throw new Error(`not installed: ${missing.join(", ")}`);
+  const rates = await step("rates", runInSandbox<Rates>("rates.ts", quick ? "1" : "5"));
+  const singles = quick ? 3 : 9;
+  const ofContainers = (runtime: RuntimeName, program: string) =>
+    hasEngine(program) ? measureStarts(runtime, singles, quick ? 0 : 1) : `${program} is missing; run: npm run test:tools`;
+  const starts = {
+    process: await measureStarts("process", singles, quick ? 1 : 3),
+    podman: await ofContainers("podman", "podman"),
+    docker: await ofContainers("docker", "dockerd"),
+  };
+  return { ...rates, starts };
+}
+
+/** Each hundred gets a new sandbox, which ends far sooner than a hundred containers can be removed. */
+async function measureStarts(runtime: RuntimeName, singles: number, hundreds: number) {
+  const one = await step(`${runtime}, one`, runInSandbox<StartTimes>("starts.ts", runtime, "1", String(singles), ...modes));
+  const hundred = { off: new Array<Start>(), enforcing: new Array<Start>() };
+  for (let round = 0; round < hundreds; round++) {
+    for (const mode of round % 2 === 0 ? modes : modes.toReversed()) {
+      const times = await step(
+        `${runtime}, a hundred, ${mode}`,
+        runInSandbox<StartTimes>("starts.ts", runtime, "100", "1", mode),
+      );
+      hundred[mode].push(...times[mode]);
+    }
+  }
+  return { one, hundred };
+}
