@@ -3,7 +3,7 @@
  * interface show in files of /proc and in one listing of iptables. Any other loss is mended by the repair of each minute.
  */
 import type { Programs } from "../programs.ts";
-import { hostInterface } from "../router/names.ts";
+import { hostInterface } from "../../host-interface.ts";
 import { hasIptablesRules } from "./firewall.ts";
 
 const checksPerRepair = 12;
