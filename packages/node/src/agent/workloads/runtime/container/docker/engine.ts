@@ -78,7 +78,7 @@ export class DockerEngine implements Engine {
     await this.remove(task);
     await this.prepare(task);
     if (hasOwnInterface(task)) await createHolder(task);
-    // The holder's start takes as long as all that is needed to create the container, so the two run side by side.
+    // Only the container's start needs the interface, so the holder starts while the container is created.
     const joining = hasOwnInterface(task) ? joinThroughHolder(task, inputs) : Promise.resolve();
     const launching = this.#launch(task, inputs, imageId, joining);
     // After a failure the caller removes the task, which must not meet a holder that is still starting.
