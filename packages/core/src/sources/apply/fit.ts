@@ -214,7 +214,7 @@ class Trial {
   #score(node: string, asked: Placement["row"]["reservation"], own: Placement["row"] | undefined): number | Reason {
     const { spec, needs } = this.#demand;
     const isHeld = (port: string): boolean => own?.ports?.includes(port) === true;
-    const open = own === undefined ? needs : needs.filter((need) => !isHeld(need.replace(/^port:/, "")));
+    const open = own === undefined ? needs : needs.filter((need) => !isHeld(need.replace(/^port:|\/published$/g, "")));
     const bidder: Bidder | Reason = this.#bidders.admit(node, spec.constraints, open);
     if ("reason" in bidder) return bidder;
     if (bidder.hasFullDisk === true && own === undefined) return { reason: "disk-full", detail: node };

@@ -3,7 +3,7 @@
  * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
  */
 import { fixedPortKeys } from "./fixed-ports.ts";
-import { devicePaths, extraCapabilities, listHostAccess } from "./privileges.ts";
+import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
@@ -16,7 +16,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       vm?.engine ?? kind,
       ...requiredPrograms(template).map((program) => `program:${program}`),
       ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
-      ...fixedPortKeys(ports).map((port) => `port:${port}`),
+      ...fixedPortKeys(ports).map((port) => portNeed(port, hasContainerNetwork(template))),
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
@@ -33,6 +33,10 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
     ]),
   ];
 }
+
+/** Resolvers have port 53 at single addresses of most nodes. That keeps it from a program of the host, but not from being published. */
+const portNeed = (key: string, isPublished: boolean): string =>
+  isPublished && key.startsWith("53/") ? `port:${key}/published` : `port:${key}`;
 
 /** `uses` and `dns` need feature level 4. */
 export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== undefined || dns !== undefined;

@@ -61,6 +61,7 @@ describe("the keys of files", () => {
     "workload.when_cut_off": service('singleton = true\nwhen_cut_off = "run"'),
     "workload.user": service('user = "root"'),
     "ports.host": service(fixed(15_433)),
+    "ports.through": container('ports = [{ protocol = "udp", host = 15000, through = 15100 }]'),
     "volumes.location": service(volume(', location = "/srv"')),
     "volumes.driver volumes.options": service(volume(', driver = "nfs", location = "files:/", options = "vers=4"')),
     "backup.repository backup.password backup.access_key backup.secret_key backup.region": service(

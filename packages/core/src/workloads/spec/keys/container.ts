@@ -140,7 +140,7 @@ export const containerKeys = {
       is.value(listOf(PeerGroup, networksMax), `a list of at most ${networksMax} names of small letters, digits and -`),
       '["front", "back"]',
       "it is on `default`, and is reached only once it is ready",
-      "Of its application or peer group, only those that share one of these [networks](../guides/network/private-network.md#networks-within-an-application) find and reach it.",
+      "In its application, only those that share one of these [networks](../guides/network/private-network.md) find and reach it.",
     ),
     stored: field("template.container.networks", optional(listOf(PeerGroup, networksMax))),
     tenants: free,

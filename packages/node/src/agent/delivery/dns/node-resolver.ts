@@ -174,7 +174,7 @@ export class NodeResolver {
   #leavePortTo(tasks: readonly Task[]): void {
     // A container's port is published only at the node's address.
     const wantsPort = ({ template }: Task) =>
-      template.kind !== "container" && template.ports.some(({ host }) => host === dnsPort);
+      !hasContainerNetwork(template) && template.ports.some(({ host }) => host === dnsPort);
     if (this.#port !== dnsPort || !tasks.some(wantsPort)) return;
     this.#port = unprivilegedDnsPort;
     this.#options.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });

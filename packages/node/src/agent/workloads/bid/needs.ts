@@ -8,7 +8,7 @@ import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
 import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../../ports.ts";
-import { lackOfPublishedPort } from "../resources/addresses.ts";
+import { lackOfPort, lackOfPublishedPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
 import type { Runtimes } from "../runtime/list.ts";
@@ -128,8 +128,9 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
     case "port": {
       // The leader knows the fixed ports of placements, and when they come free.
       const isOurs = tasks.some(({ template }) => fixedPortKeys(template.ports).some((key) => portsOverlap(key, what)));
-      const lack = isOurs ? null : await lackOfPublishedPort(what);
-      if (first.includes("-")) return lack;
+      if (isOurs) return null;
+      if (first.includes("-") || what.endsWith("/published")) return lackOfPublishedPort(what);
+      const lack = await lackOfPort(Number(first), second);
       // A port that a tenant's process has taken without owning it counts as free: that process is evicted when the owner starts.
       return lack === null || (await findSquatters(Number(first), second, tasks)).length > 0 ? null : lack;
     }

@@ -14,6 +14,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { fixedPortKey, fixedPortKeys, parsePortKey, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
 import { dynamicPorts, portKey } from "@aether/core/internal/workloads/spec/needs";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -64,9 +65,9 @@ export async function lackOfPublishedPort(key: string): Promise<string | null> {
   return taken === undefined ? null : `port ${portKey(taken, protocol)} is in use`;
 }
 
-async function lackOfFixedPort(kind: Template["kind"], port: Template["ports"][number]): Promise<string | null> {
+async function lackOfFixedPort(template: Template, port: Template["ports"][number]): Promise<string | null> {
   if (port.host === undefined) return null;
-  return kind === "container" ? lackOfPublishedPort(fixedPortKey(port) ?? "") : lackOfPort(port.host, port.protocol);
+  return hasContainerNetwork(template) ? lackOfPublishedPort(fixedPortKey(port) ?? "") : lackOfPort(port.host, port.protocol);
 }
 
 /** Those at which a program listens on all addresses, from proc_net(5). A UDP socket at an ephemeral port is some client's. */
@@ -110,7 +111,8 @@ export class PortClaims {
    * Gives the task a number for each port of its template. It keeps those of `before` that are still free, and holds those that it gives up.
    * A port with `host` is fixed at that number; if it cannot be had, this throws. `user` says whose the ports are.
    */
-  async assign(id: string, { kind, ports, vm }: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
+  async assign(id: string, template: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
+    const { ports, vm } = template;
     // A bridged machine has its ports at its own address.
     if (vm?.network !== undefined) return {};
     const assigned: Record<string, number> = {};
@@ -119,7 +121,7 @@ export class PortClaims {
       const { name, protocol, host } = port;
       const kept = Object.hasOwn(before, name) ? before[name] : undefined;
       const holdObstacle = host === undefined || host === kept ? null : user && this.#holds?.obstacle(user, host);
-      const whyUnavailable = holdObstacle ?? (await lackOfFixedPort(kind, port));
+      const whyUnavailable = holdObstacle ?? (await lackOfFixedPort(template, port));
       if (whyUnavailable !== null) throw new Error(whyUnavailable);
       const isKept = kept !== undefined && this.#claims.get(kept)?.id === id && (await lackOfPort(kept, protocol)) === null;
       const own = (user && this.#holds?.ownedBy(user, name)) ?? [];
