@@ -124,7 +124,8 @@ function convertLinks(project: Project, key: string, links: ReturnType<Dependenc
 /** In the private network a service needs no port for that. */
 function listReachable({ project, network }: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
   const hasPorts = (key: string) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined;
-  return [...tables.keys()].filter((key) => hasPorts(key) || (network?.isEnforcing === true && !jobs.includes(key)));
+  const hasAddress = (key: string) => network?.isEnforcing === true && tables.get(key)?.["host_network"] !== true;
+  return [...tables.keys()].filter((key) => hasPorts(key) || (hasAddress(key) && !jobs.includes(key)));
 }
 
 const withoutEmptyLists = (lists: Readonly<Record<string, Table[]>>): Table =>
