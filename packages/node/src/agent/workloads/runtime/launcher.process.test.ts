@@ -52,6 +52,13 @@ it("a stop gives the child of a wrapper its grace, also with SIGINT", async () =
   expect(output()).toBe("up\nbye\n");
 });
 
+it("a real-time signal, which Node.js knows only by its number, reaches the program", async () => {
+  await start('trap "echo bye; exit" RTMIN+3; echo up; while :; do sleep 0.1 & wait; done');
+  await firstOutput();
+  await launcher.stop(task, "SIGRTMIN+3", 20_000);
+  expect(output()).toMatch(/^up\n.*bye\n$/s);
+});
+
 it("limits are set or reported, and nothing is left of a program that ignores its signal", async () => {
   await start("trap '' TERM; sleep 60 & echo $!; wait");
   const child = processOf(Number(await firstOutput()));
