@@ -169,6 +169,8 @@ function compareMounts({ compose, written, template }: Pair): readonly string[] 
     const path = resolve("/", target);
     // The import says that it leaves the time zone to TZ.
     if (/^\/etc\/(?:localtime|timezone)$/.test(path)) return [];
+    // A folder with a private key comes as secrets, one for each file.
+    if (isReadOnly && template.files.some((file) => file.path.startsWith(`${path}/`))) return [];
     if (!writable.has(path)) return `${path} is missing`;
     return path === written.engine_socket || writable.get(path) !== isReadOnly
       ? []

@@ -7,6 +7,7 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { Failure } from "../../packages/cli/src/base/terminal/failure.ts";
 import type { Invocation } from "../../packages/cli/src/base/terminal/command.ts";
+import { usualNetwork } from "../../packages/cli/src/delivery/compose/cluster-network.ts";
 import { importProject } from "../../packages/cli/src/delivery/compose/load.ts";
 import { hasOracle, printConfig } from "../../packages/cli/src/delivery/compose/testing/oracle.ts";
 import { markdown } from "../markdown.ts";
@@ -40,7 +41,7 @@ function tryProject(name: string, files: readonly string[]): Outcome {
   const [file, ...overrides] = files;
   const call = { args: { file }, texts: (flag: string) => (flag === "override" ? overrides : []) } as unknown as Invocation;
   try {
-    const imported = importProject(call, env);
+    const imported = importProject(call, env, {}, undefined, undefined, usualNetwork);
     const details = compareProject(config, imported);
     if (details.length > 0) return { name, services, result: "differs", details };
     return { name, services, result: needsGrant(imported) ? "equal, with a grant" : "equal", details };

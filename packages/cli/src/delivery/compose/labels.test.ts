@@ -20,7 +20,7 @@ const secure = { host: "shop.example.com", path: "/", tls: "acme", redirect_http
 describe("Traefik's labels", () => {
   it("become a route to a private port, with a note", () => {
     const { routes, ports, told } = importing([...site, "traefik.http.services.web.loadBalancer.server.port=3000"]);
-    expect(routes).toEqual([{ ...secure, to: "tcp-3000" }]);
+    expect(routes).toEqual([secure]);
     expect(ports).toEqual([{ name: "tcp-3000", protocol: "tcp", to: 3_000, private: true }]);
     expect(told).toContain("shop.example.com becomes a route to port 3000 of services.web");
   });
@@ -42,9 +42,9 @@ describe("Traefik's labels", () => {
 
   it("for HTTP and HTTPS are one route", () => {
     const plain = "traefik.http.routers.plain.rule=Host(`shop.example.com`)";
-    expect(importing([...site, plain]).routes).toEqual([{ host: secure.host, path: "/", tls: "acme", to: "tcp-80" }]);
+    expect(importing([...site, plain]).routes).toEqual([{ host: secure.host, path: "/", tls: "acme" }]);
     const redirect = ["traefik.http.routers.plain.middlewares=up", "traefik.http.middlewares.up.redirectscheme.scheme=https"];
-    expect(importing([...site, plain, ...redirect]).routes).toEqual([{ ...secure, to: "tcp-80" }]);
+    expect(importing([...site, plain, ...redirect]).routes).toEqual([secure]);
   });
 
   const admin = "traefik.http.routers.admin";
@@ -75,7 +75,7 @@ describe("Traefik's labels", () => {
       labels: ["traefik.http.middlewares.zip.compress=true"],
     };
     const { names, routes, told } = importing([...site, `${router}.middlewares=zip`], { proxy }, { depends_on: ["proxy"] });
-    expect([names, routes]).toEqual([["web"], [{ ...secure, to: "tcp-80" }]]);
+    expect([names, routes]).toEqual([["web"], [secure]]);
     expect(told).toContain("proxy is left out: the entrances serve");
     expect(told).not.toContain("profile");
   });
@@ -88,9 +88,9 @@ describe("the labels of caddy-docker-proxy", () => {
       "caddy_1.reverse_proxy={{upstreams 8080}}",
     ];
     expect(importing([...labels, "caddy_1.encode=gzip"]).routes).toEqual([
-      { ...secure, to: "tcp-8080" },
-      { host: "plain.example.com", path: "/", to: "tcp-8080" },
-      { ...secure, host: "shop.localhost", tls: "cluster", to: "tcp-8080" },
+      secure,
+      { host: "plain.example.com", path: "/" },
+      { ...secure, host: "shop.localhost", tls: "cluster" },
     ]);
   });
 

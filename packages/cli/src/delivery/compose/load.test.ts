@@ -133,6 +133,13 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
     expect([...passwords]).toEqual([["shop/web.DB.password", "hu:sh"]]);
   });
 
+  it("pulls an image that it could also build from a URL, and takes an empty platform for none", () => {
+    const { services } = importing(
+      "  web: { build: 'https://git.test/web.git', image: web }\n  own: { build: ., platform: '' }",
+    ).blueprint;
+    expect(services.map(({ workload }) => workload.sources[0]?.from)).toEqual(["registry", "build"]);
+  });
+
   it("builds the image that another builds, and pulls none of that name", () => {
     const { services } = importing("  web: { build: ., image: acme/shop }\n  worker: { image: 'acme/shop:latest' }").blueprint;
     expect(services.map(({ workload }) => workload.sources[0]?.from)).toEqual(["build", "build"]);

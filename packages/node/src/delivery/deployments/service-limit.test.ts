@@ -14,5 +14,7 @@ it("an application of 64 services is released in one entry", () => {
 it("a cluster whose members may be older takes 32", () => {
   const site = new Site();
   site.apply([FeatureLevelRaised.of(theCluster(site.world)!.id, { from: 7, level: 6 })]);
-  expect(site.refusal(site.command(blueprint(33)))).toBe("too_large: below feature level 7, an application has at most 32 services");
+  expect(site.refusal(site.command(blueprint(33)))).toBe(
+    "too_large: below feature level 7, an application has at most 32 services",
+  );
 });

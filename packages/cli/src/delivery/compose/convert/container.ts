@@ -37,7 +37,8 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
   );
   const dockerfile = literalOf(field("dockerfile"));
   const target = literalOf(field("target"));
-  const platform = literalOf(take("platform"));
+  // An unset variable leaves it empty, which Compose takes for none.
+  const platform = literalOf(take("platform")) || undefined;
   return { build: { context: c.pathOf(context), dockerfile, target, platform, args: unlessEmpty(textTable(field("args"))) } };
 }
 

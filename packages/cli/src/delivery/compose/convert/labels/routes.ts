@@ -37,12 +37,26 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     return served;
   }
   const ports = [...served.ports];
-  const routes = merged.routes.map((route) => {
-    const to = route.port ?? choosePort(served.ports);
-    const message = `${route.host ?? "every host"}${route.path === "/" ? "" : route.path} becomes a route to port ${to} of ${service.place.key}`;
-    c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
-    return toRoute(route, findOrAddPort(ports, to, route.isHttpsPort));
+  const resolved = merged.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
+  const routes = resolved.map((route) => {
+    const name = findOrAddPort(ports, route.port, route.isHttpsPort);
+    // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too.
+    return toRoute(route, name === ports[0]?.["name"] ? undefined : name);
   });
+  const needsLevel7 = resolved.some(({ isHttpsPort }) => isHttpsPort) || routes.some((route) => route["to"] !== undefined);
+  if (needsLevel7 && c.network?.hasLevel7 === false) {
+    c.note(
+      "changed",
+      place,
+      `${service.place.key} gets no route: this cluster routes plain HTTP to a first port only`,
+      "upgrade it",
+    );
+    return served;
+  }
+  for (const { host = "every host", path, port } of resolved) {
+    const message = `${host}${path === "/" ? "" : path} becomes a route to port ${port} of ${service.place.key}`;
+    c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
+  }
   return { ports, routes: [...(served.routes ?? []), ...routes] };
 }
 
