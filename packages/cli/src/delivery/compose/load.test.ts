@@ -149,6 +149,8 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
     ["image: 'postgres:16'", ["/var/lib/postgresql/data"]],
     ["image: 'postgres:16', volumes: [/var/lib/postgresql]", ["/var/lib/postgresql", "/var/lib/postgresql/data"]],
     ["image: postgres, volumes: [/var/lib/postgresql]", ["/var/lib/postgresql"]],
+    ["image: postgres, environment: [PGDATA=/var/lib/postgresql/x], volumes: [./init:/init]", ["/init", "/var/lib/postgresql"]],
+    ["image: redis, volumes: [./compose.yaml:/data/redis.conf]", ["", "/data"]],
     ["image: mysql, tmpfs: /var/lib/mysql", []],
     ["image: postgres, command: pg_dump", []],
   ])("keeps the data of a database: %s", (keys, paths) => {

@@ -1,6 +1,7 @@
 /** `aether import data APPLICATION`: docs/guides/delivery/compose-data.md. */
 import { text } from "node:stream/consumers";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { tarEnd } from "@aether/node/internal/host/tar";
@@ -31,11 +32,12 @@ interface Copy extends Pair {
   readonly usedBytes: number;
 }
 
-interface Session {
+export interface Session {
   readonly connection: Connection;
   readonly call: Invocation;
   readonly shell: Shell;
-  readonly docker: DockerHost;
+  readonly docker: Pick<DockerHost, "listContainers" | "archive">;
+  readonly openStream: typeof openStream;
 }
 
 /** The exit code of the node's script for a volume that has data. */
@@ -45,23 +47,27 @@ const emptyBytesMax = 64 * 1024;
 
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    await requireFeatureLevel(connection.api, 7, "an import of data");
-    const session = { connection, call, shell, docker: new DockerHost(shell.env, call.text("docker-host")) };
-    const shown = servicesNamed(await readServices(connection.api), call.arg("application"));
-    const application = shown[0]?.application ?? "";
-    const containers = await findProject(session, application);
-    const copies = await planCopies(session, pairVolumes(await readTemplates(connection.api, shown), containers));
-    const isDry = call.switched("dry-run");
-    if (!isDry) checkBothSides(call, containers, copies);
-    const sizes = isDry ? [] : await whileStopped(session, shown, copies);
-    const volumes = copies.map((copy, at) => ({ volume: copy.fullName, source: sourceText(copy), bytes: sizes[at] ?? null }));
-    const lines = volumes.map(({ volume, source, bytes }) =>
-      printable(`${bytes === null ? "would copy" : `copied ${bytesText(bytes)} of`} ${source} to ${volume}`),
-    );
-    const next = isDry ? [] : [`next: aether app show ${application}`];
-    printResult(call, shell, { application, copied: !isDry, volumes }, [...lines, ...next].join("\n"));
+    await importData({ connection, call, shell, docker: new DockerHost(shell.env, call.text("docker-host")), openStream });
     return exit.done;
   });
+
+export async function importData(session: Session): Promise<void> {
+  const { connection, call, shell } = session;
+  await requireFeatureLevel(connection.api, 7, "an import of data");
+  const shown = servicesNamed(await readServices(connection.api), call.arg("application"));
+  const application = shown[0]?.application ?? "";
+  const containers = await findProject(session, application);
+  const copies = await planCopies(session, pairVolumes(await readTemplates(connection.api, shown), containers));
+  const isDry = call.switched("dry-run");
+  if (!isDry) checkBothSides(call, containers, copies);
+  const sizes = isDry ? [] : await whileStopped(session, shown, copies);
+  const volumes = copies.map((copy, at) => ({ volume: copy.fullName, source: sourceText(copy), bytes: sizes[at] ?? null }));
+  const lines = volumes.map(({ volume, source, bytes }) =>
+    printable(`${bytes === null ? "would copy" : `copied ${bytesText(bytes)} of`} ${source} to ${volume}`),
+  );
+  const next = isDry ? [] : [`next: aether app show ${application}`];
+  printResult(call, shell, { application, copied: !isDry, volumes }, [...lines, ...next].join("\n"));
+}
 
 const sourceText = ({ source: { mount } }: Copy): string => mount.Name ?? mount.Source;
 
@@ -133,6 +139,14 @@ async function whileStopped(
   copies: readonly Copy[],
 ): Promise<readonly number[]> {
   const { stops } = clientOf(session.connection.api);
+  // Its stop would be refused, after others have been accepted.
+  const deploying = shown.find(({ deployment }) => deployment != null && !isFinal(deployment.state));
+  if (deploying !== undefined)
+    throw new Failure(
+      exit.rejected,
+      `${nameInApplication(deploying)} is being deployed`,
+      `wait for it: aether app show ${deploying.application}`,
+    );
   const running = shown.filter(({ state }) => state !== "stopped" && state !== "stopping");
   for (const { name } of running) await stops.stopService(name, once());
   const startAgain = async (): Promise<void> => {
@@ -198,12 +212,16 @@ async function copyVolume(session: Session, copy: Copy): Promise<number> {
   );
 }
 
-async function upload({ connection, call }: Session, copy: Copy, archive: Iterable<Buffer> | AsyncIterable<Buffer>) {
+async function upload(
+  { connection, call, openStream: open }: Session,
+  copy: Copy,
+  archive: Iterable<Buffer> | AsyncIterable<Buffer>,
+) {
   const { workload, name, node } = copy;
   const placement = `${workload}.0`;
   const wholeVolume = { name, replaces: call.switched("replace") };
   const request = { t: "upload", placement, atRest: true, path: ".", name, wholeVolume } as const;
-  const stream = await openStream(connection.context, { workload, name: placement, node }, request);
+  const stream = await open(connection.context, { workload, name: placement, node }, request);
   const [, errors, code] = await Promise.all([stream.end.transmit(channels.stdin, archive), text(stream.stderr), stream.exited]);
   return { code, errors };
 }

@@ -48,3 +48,15 @@ it("nothing is copied into a read-only volume, or through an older agent", () =>
   m.reportAgent("a1", { level: 5 });
   expect(locate("admin", "db:/srv")).toBe("feature_level");
 });
+
+it("a volume is replaced as a whole only while nothing uses it, and through an agent that can keep owners", async () => {
+  const wholeVolume = { name: "data", replaces: true };
+  const replace = (name: string) =>
+    locateAtRest(m.world, { name: "admin" }, name, { t: "upload", placement: `${name}.0`, path: ".", name: "data", wholeVolume });
+  m.reportAgent("a1", { level: 6 });
+  expect(replace("db")).toMatchObject({ reason: "feature_level" });
+  m.reportAgent("a1", { level: 7 });
+  expect(replace("db")).toMatchObject({ access: { id: "db.0.data", setsOwners: true } });
+  await m.run("busy", {}, { kind: "container", image, volumes: [volume("data", "/srv")] });
+  expect(replace("busy")).toMatchObject({ message: "busy still uses the volume busy.0.data" });
+});

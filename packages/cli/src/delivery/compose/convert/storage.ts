@@ -358,12 +358,15 @@ export class Storage {
  * Returns that path, unless a volume, a node's folder or a tmpfs is mounted at it or below it. A mount above the path does not count.
  */
 function unmountedDataPath(definition: Node, shown: Shown): string | undefined {
-  // PGDATA moves the data of PostgreSQL. If the service has any volume, the data is taken to be there.
-  const setsPgData = child(child(definition, "environment"), "PGDATA") !== undefined;
-  if (setsPgData && shown.volumes.length > 0) return undefined;
+  const folders = [...shown.volumes, ...shown.volume_mounts.filter((part) => part["file_mode"] === undefined)];
+  // PGDATA moves the data of PostgreSQL: into the folder that is bound around it, or else, it is assumed, into any named volume.
+  const pgData = child(child(definition, "environment"), "PGDATA");
+  const hasNamedVolume = itemsOf(child(definition, "volumes")).some((entry) => textAt(entry, "type") === "volume");
+  const holdsPgData = ({ path }: Table): boolean => `${scalarText(pgData)}/`.startsWith(`${String(path)}/`);
+  if (pgData !== undefined && (hasNamedVolume || folders.some(holdsPgData))) return undefined;
   const dataPath = recogniseImage(definition)?.dataPath;
   if (dataPath === undefined) return undefined;
-  const mounted = [...shown.volumes, ...shown.volume_mounts, ...shown.mounts, ...shown.tmpfs];
+  const mounted = [...folders, ...shown.mounts, ...shown.tmpfs];
   const isMounted = mounted.some((table) => `${String(table["path"])}/`.startsWith(`${dataPath}/`));
   return isMounted ? undefined : dataPath;
 }

@@ -55,7 +55,8 @@ function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]
 export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {
   const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
   const asFolder = (path: string): string => `${absolute(path)}/`.replaceAll(/\/+/g, "/");
-  const writable = [...volumes, ...mounts, ...(template.container?.volumeMounts ?? [])];
+  const parts = template.container?.volumeMounts?.filter(({ fileMode }) => fileMode === undefined) ?? [];
+  const writable = [...volumes, ...mounts, ...parts];
   const others = [...files, ...assets, ...tmpfs];
   return declared.filter(
     (volume) =>
