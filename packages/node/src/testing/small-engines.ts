@@ -23,7 +23,8 @@ export async function startSmallEngines(folder: string) {
   const files = {
     "storage.conf": `[storage]\ndriver="vfs"\nrunroot="${folder}/podman-run"\ngraphroot="${folder}/podman"\n`,
     "containers.conf": `[engine]\ncgroup_manager="cgroupfs"\nevents_logger="none"\nlock_type="file"
-runtime="${bin}/crun"\ntmp_dir="${folder}/podman-tmp"
+runtime="${bin}/crun"\nconmon_env_vars=["LD_LIBRARY_PATH=${libraries}"]
+tmp_dir="${folder}/podman-tmp"
 [network]\nnetwork_config_dir="${folder}/networks"\n[containers]\ndefault_ulimits=[]\n`,
     ".config/containers/policy.json": '{"default":[{"type":"insecureAcceptAnything"}]}',
     "daemon.json": JSON.stringify({ "deprecated-key-path": join(folder, "key"), "data-root": join(folder, "docker") }),

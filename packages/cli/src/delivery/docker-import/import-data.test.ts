@@ -1,5 +1,6 @@
 /** The order of the command's steps. The cluster and the Docker host are played; docker-host.process.test.ts has a real one. */
 import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { beforeEach, expect, it } from "vitest";
 import { projectLabel, serviceLabel } from "./docker-host.ts";
@@ -31,7 +32,7 @@ const api = {
 async function openStream(_context: unknown, _instance: unknown, { wholeVolume }: { wholeVolume: { replaces: boolean } }) {
   const exited = Promise.withResolvers<number>();
   const transmit = async (_channel: number, archive: AsyncIterable<Buffer>): Promise<void> => {
-    const isComplete = Buffer.concat(await Array.fromAsync(archive)).includes("complete");
+    const isComplete = (await buffer(Readable.from(archive))).includes("complete");
     if (played.hasData && !wholeVolume.replaces) return exited.resolve(4);
     if (isComplete) steps.push("filled");
     exited.resolve(isComplete ? 0 : 1);

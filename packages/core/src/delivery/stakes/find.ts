@@ -176,12 +176,13 @@ function findEmpty(
     if (next === undefined) return [];
     const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
     const fresh = plannedVolumes(next, old).filter(({ id }) => after.get(volumes, id)?.row.wanted !== "kept");
-    return fresh.map(({ id, firstId, sizeBytes }): VolumeAtStake => {
+    return fresh.flatMap(({ id, firstId, sizeBytes, isSeeded }): VolumeAtStake | [] => {
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
       const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
       const ofFirstInstance = after.get(volumes, firstId)?.row.used === true ? firstId : undefined;
       const insteadOf = renamed ?? left ?? leftEarlier ?? ofFirstInstance;
+      if (isSeeded && insteadOf === undefined) return [];
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
       return {
@@ -208,6 +209,8 @@ const namePartIfNew = ({ id, row }: Volume): string =>
   row.shortName === undefined ? namePart(id) : `${applicationSlot}.${row.shortName}`;
 
 interface PlannedVolume {
+  /** It starts with the files of its seed, so it is listed only if other data was meant. */
+  readonly isSeeded: boolean;
   readonly id: string;
   /** The same volume of instance 0. */
   readonly firstId: string;
@@ -220,13 +223,14 @@ function plannedVolumes(next: Claim, old: Claim | undefined): readonly PlannedVo
   return own.flatMap((entry) => {
     const firstId = volumeIdOf(next.name, "0", entry);
     const isKnown = old !== undefined && namesVolume(old, firstId);
-    if (entry.ofApplication !== undefined) return isKnown ? [] : [{ id: firstId, firstId, sizeBytes: entry.sizeBytes }];
+    const planned = { firstId, sizeBytes: entry.sizeBytes, isSeeded: entry.seed !== undefined };
+    if (entry.ofApplication !== undefined) return isKnown ? [] : [{ id: firstId, ...planned }];
     const first = isKnown ? old.instances : 0;
     const count = Math.min(next.instances - first, emptyInstancesListed);
     const numbered = Array.from({ length: count }, (_, offset) => String(first + offset));
     const everyNode = isKnown ? [] : ["*"];
     const slots = next.spec.type === "daemon" ? everyNode : numbered;
-    return slots.map((slot) => ({ id: volumeIdOf(next.name, slot, entry), firstId, sizeBytes: entry.sizeBytes }));
+    return slots.map((slot) => ({ id: volumeIdOf(next.name, slot, entry), ...planned }));
   });
 }
 
