@@ -98,3 +98,13 @@ it("a volume gets the image's files, unless it has nocopy", () => {
     { name: "b", path: "/b", size: "5GiB" },
   ]);
 });
+
+it("a volume of 0.6.0 with a reader keeps its name beside a namesake", () => {
+  const binds = { web: "./a:/data", nginx: "./a:/www:ro", cache: "./b:/data" };
+  const { services } = convert(binds, { "a/page": "1" }, { volumes: [stored("web", "data"), stored("cache", "data")] });
+  expect(services.flatMap((service) => service.volumes)).toMatchObject([
+    { name: "data" },
+    { name: "data", from: "web.0" },
+    { name: "data" },
+  ]);
+});

@@ -63,7 +63,7 @@ function explain(conversion: Conversion, { root, name, binds, isSeeded, withheld
     conversion.note(
       "changed",
       place,
-      `${becomes}, which starts EMPTY and gets no later edits: it is not uploaded, because ${withheld}`,
+      `${becomes}, which gets NONE of its files and edits: it is not uploaded, because ${withheld}`,
       "to bring its files privately: aether import data --help, or aether workload cp FOLDER SERVICE:PATH",
     );
 }

@@ -142,8 +142,10 @@ function withFreeName(conversion: Conversion, destination: Destination, volume: 
   const isTaken = namedVolumes.includes(name) || all.some((other) => other !== volume && other.name === name);
   const bySource = nameBySource(conversion, root);
   if (destination.volumes.some((stored) => stored.name === bySource)) return { ...volume, name: bySource };
-  const mustChange = isShared && isTaken && !binds.some((bind) => bind.source === root && hasStoredVolume(destination, bind));
-  return mustChange ? { ...volume, name: bySource } : volume;
+  if (!isShared || !isTaken) return volume;
+  if (!binds.some((bind) => bind.source === root && hasStoredVolume(destination, bind))) return { ...volume, name: bySource };
+  // One that has data keeps its name. Without a seed it can stay its writer's own.
+  return volume.isSeeded ? { ...volume, isSeeded: false, withheld: "it is shared, and another volume has its name" } : volume;
 }
 
 /** Beyond a service's limit, seeded files and then seeded folders become read-only copies. A write to one fails, so nothing is lost unseen. */

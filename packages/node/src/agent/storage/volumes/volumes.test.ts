@@ -205,3 +205,13 @@ it("removing an unused standalone volume deletes nothing that another tenant has
   };
   expect([await isKeptBy("blog"), await isKeptBy(), await isKeptBy("shop")]).toEqual([true, true, false]);
 });
+
+it.each(["folder", "shared"] as const)(
+  "a container's new %s volume is open to its users, and not to the host's",
+  async (driver) => {
+    const volumes = [{ name: "data", path: "/data", sizeBytes: 1, driver }];
+    const { data } = await attachVolumes(setUp(driver).node({}), assignmentOf({ kind: "container", volumes }));
+    expect(statSync(data?.path ?? "").mode & 0o777).toBe(0o755);
+    expect(statSync(join(data?.path ?? "", "..")).mode & 0o007).toBe(0);
+  },
+);
