@@ -1,7 +1,7 @@
 /** The part `network`. The method is in docs/evidence/benchmarks/network.md. */
 import { isOnPath } from "../../.ci/tools/environment.ts";
 import { step } from "../agents/meters.ts";
-import type { Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import type { NetworkData, Rates, RuntimeName, Start, StartTimes } from "./figures.ts";
 import { hasEngine, runInSandbox } from "./sandbox.ts";
 
@@ -10,16 +10,24 @@ const modes = ["off", "enforcing"] as const;
 export async function measureNetwork({ options: { quick } }: Stage): Promise<NetworkData> {
   const missing = ["wrk", "nginx", "nft", "wg"].filter((program) => !isOnPath(program));
   if (missing.length > 0) throw new Error(`not installed: ${missing.join(", ")}`);
-  const rates = await step("rates", runInSandbox<Rates>("rates.ts", quick ? "1" : "5"));
+  const rates = await step("rates", runInSandbox<Rates>("rates.ts", quick ? "2" : "5"));
   const singles = quick ? 3 : 9;
   const ofContainers = (runtime: RuntimeName, program: string) =>
-    hasEngine(program) ? measureStarts(runtime, singles, quick ? 0 : 1) : `${program} is missing; run: npm run test:tools`;
+    hasEngine(program)
+      ? measureStarts(runtime, singles, quick ? 0 : 1).catch((error: unknown) => describeFailure(runtime, error))
+      : `${program} is missing; run: npm run test:tools`;
   const starts = {
     process: await measureStarts("process", singles, quick ? 1 : 3),
     podman: await ofContainers("podman", "podman"),
     docker: await ofContainers("docker", "dockerd"),
   };
   return { ...rates, starts };
+}
+
+/** An engine that fails leaves the others their figures. */
+function describeFailure(runtime: RuntimeName, error: unknown): string {
+  report(String(error));
+  return `The run of ${runtime} has failed.`;
 }
 
 /** Each hundred gets a new sandbox, which ends far sooner than a hundred containers can be removed. */
