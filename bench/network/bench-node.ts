@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { NetworkNodeView } from "@aether/core/internal/network/protocol/view-key";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { bootClock } from "@aether/node/internal/agent/boot-clock";
 import { waitUntil } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { emptyView } from "@aether/node/internal/agent/link/view";
@@ -15,9 +16,10 @@ export type Things = Readonly<Record<string, unknown>>;
 
 const relayMain = join(import.meta.dirname, "../../packages/node/src/agent/delivery/addresses/testing/relay-main.ts");
 const settings = { mode: "enforcing", range: "10.112.0.0/12", port: 7_401, blocked: [] };
-const waitMs = 150_000;
+const reportPollMs = 2_000;
 const pollMs = 50;
 const nothing = (): void => undefined;
+const hasFailed = (report: PlacementReport | undefined): boolean => ["refused", "restarting"].includes(report?.phase ?? "");
 
 export const imageFile = "/var/lib/image.tar";
 
@@ -80,16 +82,25 @@ export class BenchNode {
     this.put({ ...further, ...Object.fromEntries(placements) });
     let lastAt = 0;
     for (const id of Object.keys(assignments)) lastAt = Math.max(lastAt, await this.#awaitOutput(id));
+    // An engine's error is output too.
+    await waitUntil(() => this.#isRunning(Object.keys(assignments).at(-1) ?? ""), Infinity, pollMs);
+    const failed = Object.entries(this.work.observe().states).find(([, report]) => hasFailed(report as PlacementReport));
+    if (failed !== undefined) throw new Error(`${failed[0]} has not started: ${JSON.stringify(failed[1])}`);
     return lastAt - beganAt;
   }
 
   /** The time is that of the log file, so it does not depend on the polling. */
   async #awaitOutput(id: string): Promise<number> {
     const readLog = () => statSync(this.work.logFile(id) ?? "", { throwIfNoEntry: false });
-    const report = () => JSON.stringify(this.work.observe().states[`placement/${id}`]);
-    const hasOutput = await waitUntil(() => (readLog()?.size ?? 0) > 0 || /refused|restarting/.test(report()), waitMs, pollMs);
-    const isRunning = hasOutput && (await waitUntil(() => /running|refused|restarting/.test(report()), waitMs, pollMs));
-    if (!isRunning || !report().includes("running")) throw new Error(`${id} has not started: ${report()}`);
+    // Reading the reports takes CPU from the starts, so it is rare.
+    while (!(await waitUntil(() => (readLog()?.size ?? 0) > 0, reportPollMs, pollMs))) this.#isRunning(id);
     return readLog()?.mtimeMs ?? NaN;
+  }
+
+  /** Throws if its start has failed. */
+  #isRunning(id: string): boolean {
+    const report = this.work.observe().states[`placement/${id}`] as PlacementReport | undefined;
+    if (hasFailed(report)) throw new Error(`${id} has not started: ${report?.message}`);
+    return report?.phase === "running";
   }
 }

@@ -10,6 +10,7 @@ import { networkAddressesInView } from "@aether/core/internal/network/protocol/v
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
+import { StartBurst } from "./burst.ts";
 import { tryConnection } from "./connect.ts";
 import { removeSeparation, separateContainers } from "./host/bridges.ts";
 import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
@@ -60,6 +61,7 @@ export class NodeNetwork {
   readonly #hostTable: KeptTable;
   readonly #forwarding: HostForwarding;
   readonly #hostWatch: HostWatch;
+  readonly #burst = new StartBurst();
   readonly #attached: Map<string, Attached>;
   readonly #refusals: RefusalCounts;
   #view: Pick<View, "epoch" | "things"> | undefined;
@@ -103,6 +105,7 @@ export class NodeNetwork {
    */
   async attach(attachment: Attachment, request?: InterfaceRequest): Promise<{ address: string; namespacePath: string }> {
     const { placement } = attachment;
+    if (request !== undefined) await this.#burst.join();
     const address = this.addressOf(placement, attachment.arrivesFrom);
     if (address === undefined) throw new Error(`${placement} has no address on the private network yet`);
     // The first update makes the router, which the interface is put into.

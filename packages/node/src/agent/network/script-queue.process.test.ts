@@ -10,7 +10,7 @@ it("scripts that wait share a shell, and each fails alone", async () => {
   const scripts = ["true", "echo fine", "printf 'no such device' >&2; false; true", "exit 3", "cat <<'END'\nfine\nEND"];
   const failures = await Promise.all(scripts.map((script) => failureMessage(queue.run(script))));
   expect(failures).toEqual([null, null, "no such device", "a command has ended with 3", null]);
-  expect(run).toHaveBeenCalledTimes(2);
+  expect(run).toHaveBeenCalledTimes(1);
 });
 
 it("a shell that cannot run fails its scripts, and the queue goes on", async () => {

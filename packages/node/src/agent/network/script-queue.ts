@@ -1,7 +1,8 @@
 /**
  * Runs scripts of `sh` one after the other, and those that have waited together in one shell. Starting a process stops the agent for
- * several milliseconds, and costs a shell far less. So a hundred new interfaces take the agent ten processes, and not two hundred.
+ * several milliseconds, and costs a shell far less. So a hundred new interfaces take the agent a few processes, and not two hundred.
  */
+import { setImmediate } from "node:timers/promises";
 import { lastWords } from "../workloads/runtime/tool.ts";
 import type { Programs } from "./programs.ts";
 
@@ -32,6 +33,8 @@ export class ScriptQueue {
 
   async #runAll(): Promise<void> {
     this.#isRunning = true;
+    // Callers that were woken together get here within one turn of the event loop.
+    await setImmediate();
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, scriptsPerShell);
       await this.#runBatch(batch).catch((error: unknown) => {
