@@ -84,7 +84,10 @@ export class NodeNetwork {
     this.#router = new Router(routerNamespace(dataDir), host);
     this.#hostTable = openHostTable(dataDir, host);
     this.#forwarding = new HostForwarding(host, this.#folder);
-    this.#hostTable.onDeleted = () => void this.#verifyAndUpdate();
+    this.#hostTable.onDeleted = () => {
+      this.#hostWatch.doubt();
+      void this.#verifyAndUpdate();
+    };
     this.#refusals = new RefusalCounts(JSON.parse(this.#folder.read(refusalsFile) || "[]") as readonly CountedRefusal[]);
     this.#hostWatch = new HostWatch(host);
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];

@@ -26,4 +26,6 @@ it.each([
   await countRepairsOfMinute();
   started = 0;
   expect([await countRepairsOfMinute(), started]).toEqual([1, processes]);
+  watch.doubt();
+  expect(await countRepairsOfMinute()).toBe(2);
 });

@@ -19,6 +19,11 @@ export class HostWatch {
     this.#host = host;
   }
 
+  /** Makes the next check a repair. Call it when a table was deleted: a firewall that has flushed one has flushed all. */
+  doubt(): void {
+    this.#routing = "";
+  }
+
   /** Call it every few seconds. `forwarding`: the interfaces on which the agent has turned that on. */
   async isRepairDue(forwarding: readonly string[]): Promise<boolean> {
     const before = this.#routing;
