@@ -58,7 +58,9 @@ async function unknownSecrets(
 }
 
 async function unknownServices(api: Api, all: readonly Named[], tenant?: string): Promise<readonly string[]> {
-  const own = all.filter(({ spec }) => spec.type !== "job" && spec.template.ports.length > 0).map(({ name }) => name);
+  // On one of its `networks` a container is reached at any port.
+  const isReached = ({ ports, container }: WorkloadSpec["template"]) => ports.length > 0 || container?.networks !== undefined;
+  const own = all.filter(({ spec }) => spec.type !== "job" && isReached(spec.template)).map(({ name }) => name);
   const wanted = all.flatMap(({ name: user, spec }) =>
     (spec.template.uses ?? []).flatMap((used) => (own.includes(used) ? [] : { user, used })),
   );
