@@ -224,6 +224,8 @@ async function hostAccess(): Promise<void> {
   socket.write("GET /_ping HTTP/1.0\r\n\r\n");
   assert.match(await text(socket), /^HTTP\/1.. 200[^]*OK/);
   for (const task of [client, server]) await remove(task);
+  // The next story must find the engine empty.
+  await clearEngines(dataDir);
 }
 
 /** A QEMU without a machine joins the task's tap to a second one, on which the node's own DHCP client plays the guest. */
