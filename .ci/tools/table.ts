@@ -30,6 +30,12 @@ export const tools: readonly Tool[] = [
   { for: "the dashboard in a second browser", bare: ["firefox-esr"] },
   { for: "clusters on hosts, and addresses in the kernel", apt: ["openssh-client", "mmdebstrap", "iproute2", "nftables"] },
   { for: "the private network", bare: ["wireguard-tools", "wireguard-go", "conntrack", "tcpdump"] },
+  {
+    for: "the private network beside firewalld",
+    bare: ["dbus-daemon", "python3-dbus", "python3-gi", "gir1.2-glib-2.0"],
+    unpack: ["firewalld", "python3-firewall", "python3-nftables"],
+    folder: "aether-firewalld",
+  },
   { for: "the stranger of the rented servers", bare: ["nmap"] },
   { for: "virtual machines and the Debian guest", apt: ["qemu-system-x86", "qemu-utils", "busybox-static", "e2fsprogs"] },
   { for: "seeds of virtual machines, and LLDP", apt: ["libarchive-tools", "socat"] },

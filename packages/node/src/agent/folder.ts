@@ -21,6 +21,8 @@ export const certificatesFile = "certificates.json";
 export const passwordsFile = "passwords.json";
 export const tunnelKeysFile = "network/keys.json";
 export const tunnelPeersFile = "network/peers.json";
+/** Exists while firewalld may have entries of this agent. They outlast a boot. */
+export const firewalldFile = "network/firewalld";
 export const settledViewFile = "settled-view.json";
 
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */

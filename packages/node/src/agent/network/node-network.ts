@@ -13,7 +13,8 @@ import { KeptTable } from "../workloads/private-ports/kept-table.ts";
 import { StartBurst } from "./burst.ts";
 import { tryConnection } from "./connect.ts";
 import { removeSeparation, separateContainers } from "./host/bridges.ts";
-import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
+import { closeIptables, openIptables } from "./host/firewall.ts";
+import { Firewalld } from "./host/firewalld.ts";
 import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
@@ -62,6 +63,7 @@ export class NodeNetwork {
   readonly #forwarding: HostForwarding;
   readonly #hostWatch: HostWatch;
   readonly #burst = new StartBurst();
+  readonly #firewalld: Firewalld;
   readonly #attached: Map<string, Attached>;
   readonly #refusals: RefusalCounts;
   #view: Pick<View, "epoch" | "things"> | undefined;
@@ -88,6 +90,7 @@ export class NodeNetwork {
       this.#hostWatch.doubt();
       void this.#verifyAndUpdate();
     };
+    this.#firewalld = new Firewalld(dataDir, host);
     this.#refusals = new RefusalCounts(JSON.parse(this.#folder.read(refusalsFile) || "[]") as readonly CountedRefusal[]);
     this.#hostWatch = new HostWatch(host);
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
@@ -242,7 +245,7 @@ export class NodeNetwork {
     await connectHost(host, plan);
     await openIptables(host, plan.settings.port);
     await this.#forwarding.enable();
-    if (this.#applied === undefined) await changeFirewalld(host, "add", plan.settings.port);
+    await this.#firewalld.open(plan.settings.port);
   }
 
   /** A router that exists keeps running, whatever has changed around it, because its instances would lose their network. */
@@ -327,6 +330,7 @@ export class NodeNetwork {
 
 /** Removes every namespace, interface, route and rule that the agent of this data folder has made. Its tunnels must have ended. */
 export async function removeNetwork(dataDir: string, host: Programs): Promise<void> {
+  await new Firewalld(dataDir, host).close();
   const folder = networkFolder(dataDir);
   const port = folder.read(portFile);
   // Without that file, whatever the host has belongs to another agent.
@@ -337,7 +341,6 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   await removeSeparation(host, folder);
   await disconnectHost(host);
   await closeIptables(host);
-  await changeFirewalld(host, "remove", Number(port));
   await folder.clear();
 }
 

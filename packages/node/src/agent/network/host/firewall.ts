@@ -1,6 +1,6 @@
 /**
  * Opens the host's firewall for the tunnels' port and for the router, which has its own rules. An accept in one table cannot overrule
- * another's drop, so the entries go where the drops are: into iptables for ufw and Docker, and into firewalld.
+ * another's drop, so the entries go where the drops are: into iptables for ufw and Docker. firewalld has firewalld.ts.
  */
 import { hostInterface } from "../../host-interface.ts";
 import type { Programs } from "../programs.ts";
@@ -30,16 +30,6 @@ export async function hasIptablesRules(host: Programs): Promise<boolean | undefi
 export async function closeIptables(host: Programs): Promise<void> {
   for (const program of programs)
     for (const rule of (await listOwnRules(host, program)) ?? []) await change(host, program, "-D", rule);
-}
-
-/** Changes both the running and the permanent configuration, so that a reload of firewalld changes nothing. */
-export async function changeFirewalld(host: Programs, verb: "add" | "remove", port: number): Promise<void> {
-  const state = await host.run(["firewall-cmd", "--state"]).catch(() => "");
-  if (state !== "running") return;
-  for (const scope of [[], ["--permanent"]]) {
-    await host.run(["firewall-cmd", ...scope, `--${verb}-port=${port}/udp`]);
-    await host.run(["firewall-cmd", ...scope, "--zone=trusted", `--${verb}-interface=${hostInterface}`]);
-  }
 }
 
 /** Undefined if the program is missing. */

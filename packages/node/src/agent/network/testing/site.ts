@@ -22,9 +22,9 @@ export const canMakeSite =
 /** `npm run test:tools` only unpacks iptables, so that nothing on this computer starts to use it. */
 const unpacked = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "aether-netavark/usr");
 export const hasIptables = existsSync(join(unpacked, "sbin/xtables-nft-multi"));
-const iptablesScript = `#!/bin/sh
+export const iptablesScript = (backend: "nft" | "legacy", program = "iptables"): string => `#!/bin/sh
 libraries=${unpacked}/lib/x86_64-linux-gnu
-LD_LIBRARY_PATH=$libraries XTABLES_LIBDIR=$libraries/xtables exec ${unpacked}/sbin/xtables-nft-multi iptables "$@"
+LD_LIBRARY_PATH=$libraries XTABLES_LIBDIR=$libraries/xtables exec ${unpacked}/sbin/xtables-${backend}-multi ${program} "$@"
 `;
 
 export const lanAddresses = { n1: "192.0.2.1", n2: "192.0.2.2", stranger: "192.0.2.9" } as const;
@@ -46,7 +46,7 @@ export class Site {
     const holder = spawn("unshare", ["--net", "--mount", "sh", "-ec", script], { env: toolEnvironment() });
     this.#children.push(holder);
     await once(holder.stdout, "data");
-    if (hasIptables) writeFileSync(join(this.folder, "iptables"), iptablesScript, { mode: 0o755 });
+    if (hasIptables) writeFileSync(join(this.folder, "iptables"), iptablesScript("nft"), { mode: 0o755 });
     const path = `PATH=${this.folder}:${toolEnvironment()["PATH"]}`;
     this.#lan = new Programs(["nsenter", `--target=${holder.pid}`, "--net", "--mount", "env", path]);
     await this.#lan.ip(["link add name br0 up type bridge"]);

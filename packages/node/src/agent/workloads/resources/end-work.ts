@@ -7,7 +7,7 @@ import { clearTenantFilter, isFiltered } from "../../delivery/dns/tenant-filter.
 import { namesIn } from "../../monitoring/telemetry/reading.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
-import { certificatesFile, passwordsFile, type AgentFolder } from "../../folder.ts";
+import { certificatesFile, firewalldFile, passwordsFile, type AgentFolder } from "../../folder.ts";
 import { networkFolder } from "../../network/router/names.ts";
 import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
@@ -44,7 +44,8 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await Promise.all(ends);
   // A container that could not be stopped must keep its filter, so this comes after the errors above.
   await clearPrivatePorts(folder.path);
-  if (networkFolder(folder.path).exists) await (await import("../../network/open.ts")).clearNetwork(folder.path);
+  const hasNetwork = networkFolder(folder.path).exists || existsSync(join(folder.path, firewalldFile));
+  if (hasNetwork) await (await import("../../network/open.ts")).clearNetwork(folder.path);
   if (how !== "halt")
     await clearHost(
       folder,
