@@ -32,6 +32,8 @@ const netSettings = {
   "ipv4/conf/default/send_redirects": 0,
   // Else a connection whose entry was dropped would be tracked afresh, with whoever sends next as its caller.
   "netfilter/nf_conntrack_tcp_loose": 0,
+  // Else a late retransmission, outside the window as the router has seen it, would be invalid, and its connection would be reset.
+  "netfilter/nf_conntrack_tcp_be_liberal": 1,
   "ipv4/ip_forward": 1,
 };
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { has } from "../../workloads/runtime/vm/testing/guests.ts";
 import type { NodeNetwork } from "../node-network.ts";
 import type { Attachment } from "../plan.ts";
+import { Programs } from "../programs.ts";
 import { canMakeSite, lanAddresses, Site, type NodeName } from "../testing/site.ts";
 import { AddressHandover, type HandoverOptions } from "./handover.ts";
 
@@ -124,6 +125,15 @@ describe.skipIf(!canMakeSite || !has("conntrack"))("a live migration of a privat
       (await readAcknowledged()).filter((bytes, index) => bytes > (before[index] ?? 0) + 20).length;
     await expect.poll(countFlowing, { timeout: 15_000 }).toBe(2 * held.length);
     expect(held.filter(({ exitCode }) => exitCode !== null)).toEqual([]);
+  });
+
+  it("resets no connection whose ends send while its entry is being replaced", async () => {
+    const held = await site.hold(site.instance("n2", "guest.0.2"), lastingHosts[remote], 5432);
+    const slowRouter = new Programs(["sh", "-c", 'sleep 0.3; exec "$@"', "sh", ...site.router("n2").prefix]);
+    const handover = handoverOn("n2", { router: slowRouter, view: () => moved });
+    await handover.loadConnections(await handover.readConnections());
+    expect(await site.router("n2").run(["nft", "list tables"])).toBe("table ip aether");
+    expect(held.exitCode).toBeNull();
   });
 
   it("waits for the nodes that talk to the guest and answer its source, and names one whose view is stale", async () => {

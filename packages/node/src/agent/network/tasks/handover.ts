@@ -7,6 +7,7 @@ import { tolerate } from "../../workloads/runtime/tool.ts";
 import type { Handover } from "../../workloads/tasks/ports.ts";
 import type { Tunnels } from "../ports.ts";
 import type { Programs } from "../programs.ts";
+import { digestOf } from "../rule-text.ts";
 import {
   isTranslated,
   keysOf,
@@ -121,9 +122,29 @@ export class AddressHandover implements Handover {
       if (lines.length > 0)
         await this.#options.router.run(["sh", "-c", "cat | conntrack --load-file -"], `${lines.join("\n")}\n`);
     };
-    // An entry may have timed out meanwhile.
-    await load(deleted.map(renderDeletion)).catch(tolerate(/\b0 flow entries/));
-    await load(added.map(renderAddition));
+    if (deleted.length === 0) return load(added.map(renderAddition));
+    await this.#whileDropping(async () => {
+      // An entry may have timed out meanwhile.
+      await load(deleted.map(renderDeletion)).catch(tolerate(/\b0 flow entries/));
+      await load(added.map(renderAddition));
+    });
+  }
+
+  /** The router answers an instance's packet that has no entry with a reset. The timeout ends the dropping if the agent dies. */
+  async #whileDropping(work: () => Promise<void>): Promise<void> {
+    const { address, router } = this.#options;
+    const table = `table ip handover_${digestOf(address)}`;
+    const removal = `add ${table}\ndelete ${table}\n`;
+    const rules = `${table} {
+  set guest { type ipv4_addr; flags timeout; elements = { ${address} timeout 10s }; }
+  chain dropping { type filter hook prerouting priority raw; ip saddr @guest drop; ip daddr @guest drop; }
+}\n`;
+    await router.run(["nft", "--file", "-"], removal + rules);
+    try {
+      await work();
+    } finally {
+      await router.run(["nft", "--file", "-"], removal);
+    }
   }
 }
 
