@@ -123,6 +123,8 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
       const forward = operator.begin(["forward", "api", "0:9000"]);
       onTestFinished(() => void forward.process.kill());
       await forward.sees("until Ctrl-C");
+      // That was on standard error, which may overtake the address.
+      await expect.poll(() => forward.stdout()).toContain(" leads to ");
       expect(await (await fetch(`http://${forward.stdout().split(" ")[0]}/row`)).text()).toBe("hush77\n");
       expect(await guest.run(`${engine} ps -q | wc -l; cat ${row}`)).toBe("3\nhush");
     },
