@@ -72,7 +72,7 @@ describe.skipIf(!hasSops)("a file that SOPS has encrypted", { timeout: 120_000 }
     const inner = `write_files:\n  - content: |\n${encrypt("yaml").replaceAll(/^/gm, "      ")}`;
     const files = { "app.env": encrypt("env"), "a.toml": asset, "b.toml": withFile("inner"), inner };
     expect(await aether("validate DIR", files)).toContain("no faults");
-    const imported = await aether("import compose DIR", { ...files, ...compose("volumes: [./app.env:/app.env:ro]") });
+    const imported = await aether("import compose DIR --offline", { ...files, ...compose("volumes: [./app.env:/app.env:ro]") });
     expect(imported).toContain("app.env is encrypted with SOPS, and stays so");
     expect(imported).not.toContain("${secrets:");
   });

@@ -489,6 +489,7 @@ export const clientRoutes = {
   },
   images: {
     resolve: "GET /v1/images/digest",
+    settings: "GET /v1/images/settings",
   },
   names: {
     resolve: "GET /v1/names",

@@ -15,6 +15,7 @@ export const importComposeCommand: CommandSpec = {
   summary: "Write a blueprint from a Compose file",
   about:
     "It names what it assumes and what it cannot carry over, and needs no cluster.\n" +
+    "To read the settings of the images, it asks their registries, and builds those that have `build`.\n" +
     "To import and deploy in one step: aether deploy compose.yaml.\nSee docs/guides/delivery/compose.md.",
   examples: [
     { line: "aether import compose", about: "this folder's, with its override file" },
@@ -25,6 +26,7 @@ export const importComposeCommand: CommandSpec = {
   flags: [
     ...composeFlags,
     { name: "to", kind: "text", placeholder: "FILE", about: "where to write (blueprint.toml beside it)", completion: "file" },
+    { name: "offline", kind: "switch", about: "ask no registry and build nothing, so leave out the images' own settings" },
     { name: "dry-run", kind: "switch", about: "show the blueprint; write nothing" },
   ],
   outputs: tableAndJson,

@@ -91,7 +91,7 @@ it(
   "a project with Docker's socket is refused, and the command in the refusal lets it be deployed",
   { timeout: 200_000 },
   async () => {
-    const image = `registry.test/agent@sha256:${"0".repeat(64)}`;
+    const image = `127.0.0.1:1/agent@sha256:${"0".repeat(64)}`;
     const service = `{ image: "${image}", volumes: ["/var/run/docker.sock:/var/run/docker.sock"] }`;
     const file = join(projectWith({ "compose.yaml": `name: monitor\nservices:\n  watcher: ${service}\n` }), "compose.yaml");
     const { stderr } = await operator.run("deploy", file, "--detach");

@@ -15,7 +15,7 @@ async function deployAt(featureLevel: number) {
     call: async () => ({ featureLevel, ...(featureLevel >= 7 && { isNetworkEnforced: true }) }),
     bytes: async () => [noVolumes],
   } as unknown as Api;
-  const blueprint = readComposeBlueprint(call, shell, {});
+  const blueprint = readComposeBlueprint(call, shell, {}, async () => new Map());
   // The command asks once for its dry run, and once for the deployment.
   await blueprint.forCluster(api);
   const { services } = await blueprint.forCluster(api);

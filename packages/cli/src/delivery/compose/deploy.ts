@@ -6,14 +6,14 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
 import { readClusterNetwork, usualNetwork } from "./cluster-network.ts";
-import { findingText, importProject, type Imported } from "./load.ts";
+import { findingText, importProject, locateBlueprint, type Imported } from "./load.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { listStoredVolumes } from "./convert/stored-volumes.ts";
+import { readClusterImages, unreadImages } from "./images.ts";
 import { fitLimits, targetAt } from "./fit-limits.ts";
 
 export interface ComposeBlueprint extends Blueprint {
@@ -23,19 +23,28 @@ export interface ComposeBlueprint extends Blueprint {
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
 
-export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
+export function readComposeBlueprint(
+  call: Invocation,
+  shell: Shell,
+  choices: Choices,
+  readImages = readClusterImages,
+): ComposeBlueprint {
   const imported = importProject(call, shell.env, choices, undefined, undefined, usualNetwork);
   const complete = completeBlueprint(imported);
-  const withStoredVolumes = async (api: Api, isTenant: boolean): Promise<Blueprint> => {
+  const withStoredVolumes = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
     const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
       ({ workload }) => workload.file.volumes !== undefined,
     );
     const volumes = hasVolumes ? (await allItems(api, volumesRoute, {})).items : [];
     const stored = listStoredVolumes(complete.name, volumes, complete.renames);
     const isBelowLevel7 = hasVolumes && (await readFeatureLevel(api)) < 7;
-    const destination = { volumes: stored, isBelowLevel7, isTenant };
+    const destination = { volumes: stored, isBelowLevel7, isTenant: ownTenant !== undefined };
     const network = await readClusterNetwork(api, complete);
-    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, destination, network));
+    // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
+    const images = network.hasLevel7
+      ? await readImages(complete, shell, api, ownTenant)
+      : unreadImages(complete, `the cluster is below feature level ${networkFeatureLevel}`);
+    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, destination, network, images));
     warn(
       shell,
       again.warnings.filter((warning) => !complete.warnings.includes(warning)),
@@ -47,20 +56,17 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
     ...complete,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
     forCluster: (api, ownTenant) =>
-      (fitted ??= withStoredVolumes(api, ownTenant !== undefined)
+      (fitted ??= withStoredVolumes(api, ownTenant)
         .then((blueprint) => fitToCluster(blueprint, api, shell))
         .then((blueprint) => fitLimits(blueprint, targetAt(api, ownTenant), shell))),
   };
 }
 
-function completeBlueprint({ blueprint, notes, path }: Imported): Blueprint {
-  const located = <T extends { readonly workload: ParsedWorkload }>(each: T): T => ({
-    ...each,
-    workload: withAbsolutePaths(path, each.workload),
-  });
+function completeBlueprint(imported: Imported): Blueprint {
+  const { blueprint, notes } = imported;
   const told = notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
   const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
-  return { ...blueprint, services: blueprint.services.map(located), jobs: (blueprint.jobs ?? []).map(located), warnings };
+  return { ...locateBlueprint(imported), warnings };
 }
 
 /** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */

@@ -6,6 +6,7 @@ import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import type { Sized } from "@aether/core/internal/workloads/spec/limits";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { readWorkload } from "../../base/placement/read.ts";
@@ -82,7 +83,7 @@ function reserveLimit(file: File, resource: Resource): File {
 }
 
 /** The templates of the application's services and jobs, by the names that the blueprint gives them. */
-async function readRunning(api: Api, { name, renames }: Blueprint): Promise<ReadonlyMap<string, Sized>> {
+export async function readRunning(api: Api, { name, renames }: Blueprint): Promise<ReadonlyMap<string, Template>> {
   const own = (await allItems(api, servicesRoute, {})).items.filter(
     ({ application }) => application === name || application === renames?.application,
   );
@@ -90,7 +91,7 @@ async function readRunning(api: Api, { name, renames }: Blueprint): Promise<Read
     ...own.flatMap((service) => service.sides.slice(0, 1).map(({ workload }) => ({ part: service, id: workload }))),
     ...(own[0]?.jobs ?? []).map((job) => ({ part: job, id: job.name })),
   ];
-  const templates = new Map<string, Sized>();
+  const templates = new Map<string, Template>();
   for (const { part, id } of workloads) {
     const shown = await readWorkload(api, id).catch(orNew);
     const present = nameInApplication(part);

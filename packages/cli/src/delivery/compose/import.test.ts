@@ -16,7 +16,7 @@ function importing(compose: string, variables: string, files: Readonly<Record<st
     output: "table",
     text: () => undefined,
     texts: () => [],
-    switched: () => false,
+    switched: (flag: string) => flag === "offline",
   } as unknown as Invocation;
   const imported = importProject(call, {});
   const templates = Object.fromEntries(

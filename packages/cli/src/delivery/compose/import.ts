@@ -7,8 +7,9 @@ import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
-import type { Note, WantedSecret } from "./convert/conversion.ts";
-import { findingLines, importProject, shownPath } from "./load.ts";
+import type { Note, ServiceImages, WantedSecret } from "./convert/conversion.ts";
+import { findingLines, importProject, locateBlueprint, shownPath } from "./load.ts";
+import { readImages, unreadImages } from "./images.ts";
 import { findGrantCommand } from "./convert/host-access.ts";
 
 interface Step {
@@ -21,7 +22,11 @@ interface Step {
 export const run: Run = async (call, shell) => {
   const to = call.text("to");
   const isDry = call.switched("dry-run");
-  const { name, path, text, secrets, blueprint, ...imported } = importProject(call, shell.env, {}, to && homePath(to));
+  const convert = (images?: ServiceImages) =>
+    importProject(call, shell.env, {}, to && homePath(to), undefined, undefined, images);
+  const first = locateBlueprint(convert());
+  const images = call.switched("offline") ? unreadImages(first, "--offline is given") : await readImages(first, shell);
+  const { name, path, text, secrets, blueprint, ...imported } = convert(images);
   // Whoever keeps the blueprint has to set its secrets, which is not as in Compose.
   const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "changed" } : note));
   if (!isDry)

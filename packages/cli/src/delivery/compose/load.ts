@@ -1,16 +1,17 @@
 /** From the command line to a checked blueprint. */
 import { delimiter, dirname, join, relative, resolve } from "node:path";
 import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { usage, type Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
-import { fileEnvironment } from "../../workloads/workload/file.ts";
+import { fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { thisComputer } from "./computer.ts";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
 import type { Destination } from "./convert/stored-volumes.ts";
-import type { ClusterNetwork, Note } from "./convert/conversion.ts";
+import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
 import { withoutLabelProxies } from "./convert/labels/routes.ts";
 import type { Computer } from "./read/computer.ts";
 import { readProject, readVariables, type Project } from "./read/project.ts";
@@ -33,6 +34,7 @@ export function importProject(
   to?: string,
   destination?: Destination,
   network?: ClusterNetwork,
+  images?: ServiceImages,
 ): Imported {
   const computer = thisComputer(env);
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
@@ -42,7 +44,7 @@ export function importProject(
     const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
     const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
     const project = withoutLabelProxies(readProject(request, computer));
-    const converted = convertProject(project, computer, dirname(path), choices.name, destination, network);
+    const converted = convertProject(project, computer, dirname(path), choices.name, destination, network, images);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);
     const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);
@@ -57,6 +59,15 @@ export function importProject(
   } catch (error) {
     throw error instanceof ComposeFault ? refusal([{ ...error.place, message: error.message, remedy: error.remedy }]) : error;
   }
+}
+
+/** The blueprint with absolute paths. */
+export function locateBlueprint({ blueprint, path }: Imported): Blueprint {
+  const located = <T extends { readonly workload: ParsedWorkload }>(each: T): T => ({
+    ...each,
+    workload: withAbsolutePaths(path, each.workload),
+  });
+  return { ...blueprint, services: blueprint.services.map(located), jobs: (blueprint.jobs ?? []).map(located) };
 }
 
 /** As in Compose, a folder's override file counts only if no file is named. */

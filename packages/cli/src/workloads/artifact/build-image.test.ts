@@ -2,7 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { saveImage } from "../../testing/image-archive.ts";
 import { buildImage } from "./build-image.ts";
+import { buildForNodes, expectProcessor, readArchiveSettings } from "./image-processors.ts";
 
 const working = 'case $1 in save) echo layers >"${2#--output=}";; esac';
 
@@ -39,4 +41,45 @@ it("names a missing engine, and shows why a build has failed", async () => {
   const { shell, printed } = computerWith({ docker: '[ $1 = version ] || { echo "no Dockerfile" >&2; exit 1; }' });
   await expect(buildImage("/src", {}, shell)).rejects.toThrow("docker build has failed for /src");
   expect(printed.join("")).toContain("no Dockerfile");
+});
+
+/** What a computer uploads whose engine saves the same image at this time. */
+async function buildAt(savedAt: string, architecture = "amd64"): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), "aether-saved-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  saveImage(join(folder, "image.tar"), architecture, {}, savedAt);
+  const { shell } = computerWith({ docker: `case $1 in save) /bin/cp ${folder}/image.tar "\${2#--output=}";; esac` });
+  const archive = await buildImage("/src/web", {}, shell);
+  onTestFinished(() => rmSync(join(archive, ".."), { recursive: true }));
+  return archive;
+}
+
+it("an unchanged image has the same bytes, whenever it is saved", async () => {
+  const first = readFileSync(await buildAt("2026-01-01T00:00:00Z"));
+  const second = readFileSync(await buildAt("2026-02-02T00:00:00Z"));
+  expect(first.equals(second)).toBe(true);
+});
+
+it("builds for the nodes' processor, unless some have that of this computer", async () => {
+  const platformFor = async (...nodes: string[]) => {
+    const { shell, calls } = computerWith({ docker: working });
+    const archive = await buildForNodes("/src", {}, async () => nodes, shell);
+    onTestFinished(() => rmSync(join(archive, ".."), { recursive: true }));
+    return /--platform=(\S+)/.exec(calls().join(" "))?.[1];
+  };
+  expect([await platformFor("ppc64"), await platformFor("ppc64", process.arch)]).toEqual(["linux/ppc64le", undefined]);
+});
+
+it("refuses an image that no node can run, by the names of both processors", async () => {
+  const archive = await buildAt("2026-01-01T00:00:00Z", "arm64");
+  const runOn = (nodes: string[], file = {}) =>
+    expectProcessor(
+      "web.tar",
+      file,
+      async () => nodes,
+      () => readArchiveSettings(archive),
+    );
+  await expect(runOn(["x64"])).rejects.toThrow("web.tar is for arm64, and the nodes of its pool have amd64");
+  await runOn(["x64", "arm64"]);
+  await runOn(["x64"], { processors: ["amd64"] });
 });

@@ -2,11 +2,12 @@
 import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import type { WorkloadFile } from "@aether/core/internal/workloads/file/schema";
+import { UnfitArchive } from "@aether/node/internal/agent/workloads/archive/entries";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -46,7 +47,20 @@ async function buildAndSave(context: string, options: readonly string[], tag: st
   if (folders.push(folder) === 1) removeFoldersAtExit();
   const archive = join(folder, `${basename(context)}-image.tar`);
   await run("save", `--output=${archive}`, tag);
+  await removeTimes(archive);
   return archive;
+}
+
+/** An archive that cannot be read here stays as it is, since a node's engine may still load it. */
+async function removeTimes(archive: string): Promise<void> {
+  const { copyWithoutTimes } = await import("@aether/node/internal/agent/workloads/archive/image");
+  const copy = `${archive}.copy`;
+  try {
+    await copyWithoutTimes(archive, copy);
+    renameSync(copy, archive);
+  } catch (error) {
+    if (!(error instanceof UnfitArchive)) throw error;
+  }
 }
 
 /** A signal would end the process without its `exit` event. A command that has a handler of its own decides by itself when it ends. */
@@ -77,7 +91,9 @@ async function findEngine({ env }: Caller): Promise<string> {
 /** Its exit code, or null if there is no such program. */
 async function runEngine(engine: string, words: readonly string[], env: Shell["env"], print: (text: string) => void) {
   // An attestation holds the time of the build, so each deployment of the same sources would be a new release.
-  const child = spawn(engine, words, { env: { BUILDX_NO_DEFAULT_ATTESTATIONS: "1", ...env }, stdio: ["ignore", "pipe", "pipe"] });
+  // In its own format, podman drops a HEALTHCHECK.
+  const defaults = { BUILDX_NO_DEFAULT_ATTESTATIONS: "1", BUILDAH_FORMAT: "docker" };
+  const child = spawn(engine, words, { env: { ...defaults, ...env }, stdio: ["ignore", "pipe", "pipe"] });
   for (const output of [child.stdout, child.stderr]) output.setEncoding("utf8").on("data", print);
   return once(child, "close").then(
     ([code]) => (code as number | null) ?? 1,

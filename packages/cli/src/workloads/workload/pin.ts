@@ -7,6 +7,7 @@ import { level7Keys } from "@aether/core/internal/workloads/spec/level7";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
+import { buildForNodes, expectProcessor, readArchiveSettings } from "../artifact/image-processors.ts";
 import { readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -35,17 +36,27 @@ export async function pinnedSpec(
   const tenant = await remembered("tenant", () => ownTenant(connection.context));
   const pinFile = async (path: string) =>
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
-  const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
+  const { pool } = toSpec(file, {}).constraints;
+  const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
+  const pinArchive = async (path: string, name: string) => {
+    await expectProcessor(name, file, processors, () => readArchiveSettings(path));
+    return withUploadFile(path, pinFile, asCommit);
+  };
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
+    if (from === "file" && key === "image" && inferKind(file) === "container") return pinArchive(text, basename(text));
     if (from === "file")
       return key === "artifact"
         ? withRunnable(file, text, processors, pinFile, asCommit)
         : withUploadFile(text, pinFile, asCommit);
-    if (from === "build")
-      return pinFile(await (await import("../artifact/build-image.ts")).buildImage(text, file.build ?? {}, shell));
+    if (from === "build") return pinArchive(await buildForNodes(text, file, processors, shell), `the image of ${text}`);
     if (from === "registry") {
       const { pinWorkloadImage } = await import("../registry/pin-image.ts");
-      return { reference: await pinWorkloadImage(text, file.tenant ?? tenant, connection.api, shell) };
+      const { readRegistrySettings } = await import("../registry/image-settings.ts");
+      const reference = await pinWorkloadImage(text, file.tenant ?? tenant, connection.api, shell);
+      // A name with a digest needs no answer from the registry.
+      if (!text.includes("@") || file.processors !== undefined)
+        await expectProcessor(text, file, processors, () => readRegistrySettings(reference, shell));
+      return { reference };
     }
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
@@ -61,7 +72,7 @@ export async function pinnedSpec(
   const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
   for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b))) {
     const use = isSlow(source)
-      ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool]
+      ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool, file.processors]
       : [file.tenant];
     Object.assign(pinned, { [source.key]: await remembered([source.from, source.text, use], () => pin(source)) });
   }

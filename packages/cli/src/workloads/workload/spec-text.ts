@@ -50,6 +50,7 @@ function containerText(container: NonNullable<Template["container"]>): string {
     pairs(sysctls),
     devices.map(({ source }) => `device ${source}`),
     tmpfs.map(({ path }) => `tmpfs ${path}`),
+    container.processors === undefined ? [] : `on ${container.processors.join(" or ")}`,
     container.requireVolumes ? "requires volumes" : [],
     container.peerGroup === undefined ? [] : `peer of ${container.peerGroup}`,
     (container.peerNames ?? []).map((name) => `also named ${name}`),

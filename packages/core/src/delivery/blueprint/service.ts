@@ -140,7 +140,7 @@ function withDefaults(table: Table, hasRoutes: boolean, firstRoute: Route | unde
   const filled = {
     ...table,
     ports: ports ?? (isSlice === true ? [{ name: "http" }] : undefined),
-    health,
+    health: health === false ? undefined : health,
     environment: laid(environment, table["environment"]),
   };
   return Object.fromEntries(Object.entries(filled).filter(([, value]) => value !== undefined));

@@ -4,6 +4,7 @@ import { isLoopback } from "@aether/cloud/internal/http/endpoints";
 import { parseJson } from "@aether/cloud/internal/http/json";
 import type { HttpResponse, Method, Transport } from "@aether/cloud/internal/http/transport";
 import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/internal/http/http-transport";
+import { findImageSettings, type ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { dockerHub, type ImageReference } from "./reference.ts";
 
@@ -103,6 +104,23 @@ class Registry {
     const { status } = await this.#retryWithLogin("HEAD", await this.#sendFirst());
     if (status !== 200 && status !== 404) throw this.#refusal(status);
     return status === 200;
+  }
+
+  /** Docker Hub counts this as a pull. */
+  async settings(digest: string): Promise<ImageSettings> {
+    await this.#retryWithLogin("HEAD", await this.#sendFirst());
+    const settings = await findImageSettings(await this.#read("manifests", digest), (kind, part) => this.#read(kind, part));
+    if (settings === undefined) throw this.#failure("it has no image for Linux", "check the repository and the tag");
+    return settings;
+  }
+
+  async #read(kind: "manifests" | "blobs", digest: string): Promise<unknown> {
+    if (!/^sha256:[0-9a-f]{64}$/.test(digest)) return undefined;
+    const answer = await this.#send("GET", new URL(`../${kind}/${digest}`, this.#manifest), this.#authorization);
+    if (answer.status !== 200) throw this.#refusal(answer.status);
+    if (`sha256:${createHash("sha256").update(answer.body).digest("hex")}` !== digest)
+      throw this.#failure(`the registry sent something else than ${digest}`, "try again later");
+    return parseJson(answer);
   }
 
   /** Only a registry on this computer may be tried again without TLS. */

@@ -11,31 +11,49 @@ import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { MemberSecrets } from "../secrets/service.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { dockerHub, parseImageName } from "./reference.ts";
-import { readLogin, resolveImage } from "./resolve.ts";
+import { readImageSettings, readLogin, resolveImage } from "./resolve.ts";
 
 const resolveMs = 20_000;
 const reasons = { usage: "invalid", notFound: "not_found", failed: "conflict" } as const;
 
-export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets: MemberSecrets }>[] = [
-  handle(imageRoutes.routes.resolve, async (d, { caller, query }) => {
-    const at = await readPoint(d, "linearizable");
-    if (typeof at !== "number") return at;
-    const tenant = tenantOf(caller) ?? query.tenant;
-    try {
-      const { host } = parseImageName(query.image);
-      const refusal = tenantRefusal(d.store.world, caller, host);
-      if (refusal !== null) return refusal;
-      const path = loginPath(host, tenant);
-      // Without this, whoever may read could send a member to any host.
-      if ((await readLogin(d.secrets, path)) === null)
-        return reject("not_found", `the cluster has no login for ${host}`, `aether secret set ${path} -`);
-      return { reference: await resolveImage(d.secrets, query.image, tenant, AbortSignal.timeout(resolveMs)) };
-    } catch (error) {
-      if (!(error instanceof InputFault)) throw error;
-      return reject(reasons[error.kind], error.message, error.hint);
-    }
-  }),
+type Deps = OperationDeps & { readonly secrets: MemberSecrets };
+
+export const imageHandlers: readonly Handler<Deps>[] = [
+  handle(imageRoutes.routes.resolve, (d, { caller, query }) =>
+    askRegistry(d, caller, query, async (tenant, signal) => ({
+      reference: await resolveImage(d.secrets, query.image, tenant, signal),
+    })),
+  ),
+  handle(imageRoutes.routes.settings, (d, { caller, query }) =>
+    askRegistry(d, caller, query, async (tenant, signal) => ({
+      settings: await readImageSettings(d.secrets, query.image, tenant, signal),
+    })),
+  ),
 ];
+
+async function askRegistry<Answer>(
+  d: Deps,
+  caller: Parameters<typeof tenantRefusal>[1],
+  query: { readonly image: string; readonly tenant?: string },
+  ask: (tenant: string | undefined, signal: AbortSignal) => Promise<Answer>,
+) {
+  const at = await readPoint(d, "linearizable");
+  if (typeof at !== "number") return at;
+  const tenant = tenantOf(caller) ?? query.tenant;
+  try {
+    const { host } = parseImageName(query.image);
+    const refusal = tenantRefusal(d.store.world, caller, host);
+    if (refusal !== null) return refusal;
+    const path = loginPath(host, tenant);
+    // Without this, whoever may read could send a member to any host.
+    if ((await readLogin(d.secrets, path)) === null)
+      return reject("not_found", `the cluster has no login for ${host}`, `aether secret set ${path} -`);
+    return await ask(tenant, AbortSignal.timeout(resolveMs));
+  } catch (error) {
+    if (!(error instanceof InputFault)) throw error;
+    return reject(reasons[error.kind], error.message, error.hint);
+  }
+}
 
 /**
  * A tenant names only a repository there, and neither the address nor where the registry refers to. A test for public addresses would not

@@ -1,4 +1,5 @@
 /** A member turns an image's tag into a digest, with the login that the cluster keeps for the workload's tenant. */
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { loginPath, malformedLoginText, parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { MemberSecrets } from "../secrets/service.ts";
 import { pinReference, withRegistry, type Login, type Logins } from "./client.ts";
@@ -16,6 +17,18 @@ export async function resolveImage(
 ): Promise<string> {
   const image = parseImageName(name);
   return pinReference(image, loginsFor(secrets, image.host, tenant), signal);
+}
+
+/** Throws an InputFault. */
+export async function readImageSettings(
+  secrets: Secrets,
+  name: string,
+  tenant: string | null | undefined,
+  signal: AbortSignal,
+): Promise<ImageSettings> {
+  const image = parseImageName(name);
+  const logins = loginsFor(secrets, image.host, tenant);
+  return withRegistry(image, logins, async (registry) => registry.settings(image.digest ?? (await registry.digest())), signal);
 }
 
 /** Whether the registry still has "host/repository@sha256:…". Throws an InputFault if it does not tell. */

@@ -5,19 +5,23 @@ import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
-import { convertCheck, convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
+import { convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
 import {
   Conversion,
   overridesOf,
   unlessEmpty,
   type ClusterNetwork,
   type Note,
+  type ServiceImages,
   type Table,
   type Take,
   type WantedSecret,
 } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
 import { convertEnvironment } from "./environment.ts";
+import { convertCheck, type TcpPorts } from "./healthcheck.ts";
+import { convertProcessors, noteUnreadImages, settingsOf } from "./image-settings.ts";
+import { addImageVolumes } from "./image-volumes.ts";
 import { recogniseImage } from "./known-images.ts";
 import { addLabelledRoutes } from "./labels/routes.ts";
 import { mentionedPorts, readMentions } from "./mentions.ts";
@@ -53,9 +57,11 @@ export function convertProject(
   name = applicationName(project),
   destination: Destination = { volumes: [] },
   network?: ClusterNetwork,
+  images?: ServiceImages,
 ): Converted {
   const c = new Conversion(project, computer, target);
   c.network = network;
+  c.images = images;
   const nameOf = (key: string): string => serviceName(project, key);
   checkTop(c);
   const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
@@ -76,20 +82,23 @@ export function convertProject(
         );
     // A job is never restarted for ever, so this says nothing new of one.
     if (textAt(service, "restart") === "no") take("restart");
-    const shown = withoutEmptyLists(storage.convert(take, service, nameOf(key)));
+    const shown = storage.convert(take, service, nameOf(key));
+    if (!dependencies.jobs.includes(key)) addImageVolumes(c, service, shown, destination);
+    const image = convertImage(c, take, service);
     tables.set(key, {
       name: nameOf(key),
-      ...convertImage(c, take, service),
+      ...image,
+      ...convertProcessors(c, take, service, "build" in image),
       ...convertCommand(c, take),
       ...convertResources(c, take, service),
       ...convertHostAccess(c, take, service),
       ...convertEnvironment(c, take, name, nameOf(key)),
       ...convertPrivileges(c, take),
       ...own,
-      ...convertStop(take),
+      ...convertStop(take, settingsOf(c, service)),
       ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
       ...convertNetworks(c, key, service, mentions.get(key) ?? ""),
-      ...shown,
+      ...withoutEmptyLists(shown),
     });
   }
   const reachable = listReachable(c, tables, dependencies.jobs);
@@ -99,6 +108,7 @@ export function convertProject(
   }
   const volumes = storage.finish([...tables.values()]);
   fillDefaults(c, tables, dependencies.jobs);
+  noteUnreadImages(c);
   c.reportLeftovers();
   const rendered = render(
     project,
@@ -159,7 +169,7 @@ function takeNames(c: Conversion, take: Take, key: string, service: Node): void 
 }
 
 /**
- * Compose keeps an image's `VOLUME`s through restarts. Only a node can read which an image has, so it is the node that refuses to lose one.
+ * Compose keeps an image's `VOLUME`s through restarts. The node refuses to lose one that was not read here, or that a later image has.
  * The volumes of the well-known images are known here, and a job keeps nothing.
  */
 function convertMembership(project: Project, key: string, application: string, isJob: boolean): Table {
@@ -184,18 +194,25 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
       `${mode.place.key} cannot be carried over`,
       'give it a workload file, with type = "daemon" or "job"',
     );
-  const { ports, routes } = addLabelledRoutes(c, take, service, convertPorts(c, take, service, mentioned));
+  const { isFromImage, ...declared } = convertPorts(c, take, service, mentioned);
+  const { ports, routes } = addLabelledRoutes(c, take, service, declared);
   return {
     instances: instances && Number(instances),
     ports: unlessEmpty(hasHostNetwork(service) ? onHostPorts(ports) : ports),
     routes,
-    readiness: convertCheck(
-      c,
-      take,
-      ports.some(({ protocol }) => protocol !== "udp"),
-    ),
+    ...convertCheck(c, take, service, classifyPorts(service, ports, isFromImage)),
     restart: convertRestart(c, take),
   };
+}
+
+/** An image's port may belong to an option that is off, or be moved by a command or a variable. A check of it would never pass. */
+function classifyPorts(service: Node, ports: readonly Table[], isFromImage: boolean): TcpPorts {
+  const count = ports.filter(({ protocol }) => protocol !== "udp").length;
+  if (count === 0) return "none";
+  if (!isFromImage) return "sure";
+  const hasPortVariable = [...entriesOf(child(service, "environment")).keys()].some((name) => /PORT|LISTEN/i.test(name));
+  const isChanged = hasPortVariable || ["command", "entrypoint", "env_file"].some((key) => child(service, key) !== undefined);
+  return count === 1 && !isChanged ? "sure" : "unsure";
 }
 
 /** One note for each default, with the services that get it. */

@@ -1,4 +1,4 @@
-/** What a service runs, and how: image, command, privileges and checks. */
+/** What a service runs, and how: image, command, privileges and restarts. */
 import { isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { literal, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
@@ -92,25 +92,4 @@ export function convertRestart(c: Conversion, take: Take): Table | undefined {
   const when = written === undefined ? short : (scalarText(policy("condition")) ?? "any");
   const attempts = Number(scalarText(policy("max_attempts")) ?? count ?? 0) || undefined;
   return when === undefined ? undefined : { when: restartRules.get(when) ?? when, attempts, delay: scalarText(policy("delay")) };
-}
-
-/**
- * Compose never restarts an unhealthy container, so its check becomes `readiness`. Without one, `readiness` also keeps the blueprint from
- * adding a `health` check of the first TCP port.
- */
-export function convertCheck(c: Conversion, take: Take, hasTcp: boolean): Table | undefined {
-  const check = take("healthcheck");
-  const field = c.open(check, "healthcheck");
-  const [kind, ...words] = textsOf(field("test")).map(literal);
-  const interval = scalarText(field("interval"));
-  const timeout = scalarText(field("timeout")) ?? "30s";
-  const grace = scalarText(field("start_period"));
-  const retries = scalarText(field("retries"));
-  const isDisabled = isTrue(field("disable")) || kind === "NONE";
-  if (check !== undefined && kind === undefined && !isDisabled)
-    c.note("changed", check.place, `${check.place.key} has no test, and the image's own is never run`, "copy that into test");
-  if (kind === undefined || isDisabled) return hasTcp ? { interval: "2s" } : undefined;
-  if (check !== undefined && kind !== "CMD" && kind !== "CMD-SHELL")
-    c.note("refused", check.place, `${check.place.key}.test does not say how it runs`, "begin the list with CMD or CMD-SHELL");
-  return { command: kind === "CMD" ? words : words.join(" "), interval, timeout, grace, failures: Number(retries) || undefined };
 }

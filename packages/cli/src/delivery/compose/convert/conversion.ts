@@ -2,6 +2,7 @@
 import { isAbsolute, relative, sep } from "node:path";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
@@ -41,7 +42,20 @@ export interface ClusterNetwork {
   readonly routed: readonly string[];
 }
 
+/** What is known of a service's image: its settings, or why they could not be read. */
+export interface ServiceImage {
+  readonly settings?: ImageSettings;
+  readonly fault?: string;
+  /** The volumes that the service has in the cluster now. */
+  readonly mounted?: readonly { readonly name: string; readonly path: string }[];
+}
+
+/** By the names that the blueprint gives the services. */
+export type ServiceImages = ReadonlyMap<string, ServiceImage>;
+
 export class Conversion {
+  /** Undefined in the first conversion, which finds out what the images are. */
+  images: ServiceImages | undefined;
   network: ClusterNetwork | undefined;
   readonly project: Project;
   readonly computer: Computer;

@@ -1,4 +1,4 @@
-/** What the import knows of common images. It asks no registry. */
+/** What is known of common images without reading them. The names of their volumes come from here, so that they never change. */
 import { child, textAt, textsOf, type Node } from "../read/tree.ts";
 
 export interface KnownImage {

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { child, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { overridesOf, type Conversion, type Table, type Take } from "./conversion.ts";
+import { keyOf, settingsOf } from "./image-settings.ts";
 import { recogniseImage } from "./known-images.ts";
 import { serviceName } from "./names.ts";
 import { isInternal } from "./networks.ts";
@@ -21,14 +22,19 @@ const entriesMax = 32;
 export function convertPorts(c: Conversion, take: Take, service: Node, mentioned: readonly number[]) {
   const mode = take("network_mode");
   const isOnHost = scalarText(mode) === "host";
-  const key = [...c.project.services].find(([, other]) => other === service)?.[0] ?? "";
+  const key = keyOf(c, service);
   const listed = itemsOf(take("ports")).map((entry, at, all) => readPublished(c, entry, all[at - 1]?.place !== entry.place));
   const ports = isInternal(c.project, key) ? unpublish(c, service, listed) : listed;
   const isNew = ({ to, protocol }: Port): boolean => !ports.some((port) => port.to === to && port.protocol === protocol);
   for (const port of textsOf(take("expose")).flatMap(parseExposed))
     if (isNew(port)) ports.push(isOnHost ? { ...port, host: port.to, isPublished: true } : port);
   const named = mentioned.filter((to) => ports.every((port) => port.to !== to)).map((to) => ({ to, protocol: "tcp" }));
-  for (const port of ports.length + named.length > 0 ? named : guessPorts(c, service)) {
+  const hasNone = ports.length + named.length === 0;
+  // On the node's network each would take that port of the node.
+  const exposed = hasNone && !isOnHost ? listExposed(c, service) : undefined;
+  const guessed = hasNone && exposed === undefined ? guessPorts(c, service) : [];
+  ports.push(...(exposed ?? []));
+  for (const port of [...named, ...guessed]) {
     if (!isNew(port)) continue;
     ports.push(port);
     c.note("assumed", service.place, `${service.place.key} listens on port ${port.to}`, "if not, name its ports in expose");
@@ -36,6 +42,7 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
   // A route without `to` leads to the first port. So does the check of a service that has none of its own.
   const routed = findRoutedPort(c, key, service, ports);
   const ordered = fitPorts(c, service, ports).toSorted((a, b) => Number(b === routed) - Number(a === routed));
+  const isFromImage = exposed !== undefined && exposed[0]?.to !== recogniseImage(service)?.port;
   const tables = ordered.map((port, at): Table => {
     const protocol = port === routed ? "http" : port.protocol;
     const isRepeated = ordered
@@ -49,7 +56,7 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
       ...(port === routed ? { private: true } : convertAccess(port)),
     };
   });
-  return { ports: tables, routes: routed && [{ path: "/" }] };
+  return { ports: tables, routes: routed && [{ path: "/" }], isFromImage };
 }
 
 function unpublish(c: Conversion, { place }: Node, ports: readonly Port[]): Port[] {
@@ -147,6 +154,17 @@ function parseExposed(text: string): readonly Port[] {
     to: Number(first) + at,
     protocol,
   }));
+}
+
+/** The image's EXPOSE, with a well-known image's main port first. Undefined if there is none to go by. */
+function listExposed(c: Conversion, service: Node): readonly Port[] | undefined {
+  const main = recogniseImage(service)?.port;
+  const ports = (settingsOf(c, service)?.ports ?? [])
+    .flatMap(parseExposed)
+    .filter(({ to, protocol }) => to > 0 && to < 65_536 && (protocol === "tcp" || protocol === "udp"))
+    .filter((port, at, all) => all.findIndex(({ to, protocol }) => to === port.to && protocol === port.protocol) === at)
+    .toSorted((a, b) => Number(b.to === main) - Number(a.to === main) || a.to - b.to);
+  return ports.length === 0 ? undefined : ports.slice(0, entriesMax);
 }
 
 /** Those of a well-known image, or of the Dockerfile's last EXPOSE. */

@@ -6,6 +6,7 @@ import { stat } from "node:fs/promises";
 import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
+import { processorName, runsOneOf } from "@aether/core/internal/workloads/spec/processors";
 import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../../ports.ts";
 import { lackOfPort, lackOfPublishedPort } from "../resources/addresses.ts";
@@ -88,6 +89,9 @@ export class Needs {
   }
 }
 
+const lackOfProcessor = (wanted: readonly string[]): Lack =>
+  runsOneOf(process.arch, wanted) ? null : `its processor is ${processorName(process.arch)}, not ${wanted.join(" or ")}`;
+
 /** A rejection is a lack too. */
 export async function probeNeed(need: string, runtimes: Runtimes, readSecret: ReadSecret, tasks: readonly Task[]): Promise<Lack> {
   const [, kind = "", what = ""] = /^([^:]*):(.*)$/s.exec(need) ?? [];
@@ -99,6 +103,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       return null;
     case "host-access":
       return what === "engine-socket" ? runtimes.probe(what) : null;
+    case "processor":
+      return lackOfProcessor(what.split(","));
     case "program":
       return lackOfProgram(what);
     case "user":

@@ -42,6 +42,8 @@ export interface ImageStore {
   has(id: string): Promise<boolean>;
   /** The paths of its VOLUME instructions. */
   volumesOf(id: string): Promise<readonly string[]>;
+  /** As "amd64". */
+  processorOf(id: string): Promise<string>;
   /** Rejects while a container has the image, also one that has exited. */
   remove(id: string): Promise<void>;
 }

@@ -15,6 +15,7 @@ export const podmanImages: ImageStore = {
   listIds: () => podman("images", "--all", "--quiet", "--no-trunc"),
   has: async (id) => (await failureMessage(podman("image", "exists", id))) === null,
   remove: async (id) => void (await podman("rmi", "--ignore", id)),
+  processorOf: async (id) => (await podman("image", "inspect", "--format={{.Architecture}}", id)).trim(),
   volumesOf: async (id) =>
     Object.keys((JSON.parse(await podman("image", "inspect", "--format={{json .Config.Volumes}}", id)) as object | null) ?? {}),
 

@@ -20,6 +20,7 @@ import type { Engine } from "./engine.ts";
 import { withFilledVolumes } from "./filling/fill.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { PodmanEngine } from "./podman-engine.ts";
+import { requireProcessor } from "./processor.ts";
 import { protectDaemons } from "../contention.ts";
 
 /** After the container has ended, the engine takes down its network and mounts. */
@@ -70,7 +71,10 @@ export class ContainerRuntime implements Runtime {
   }
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {
-    await this.loadImage(task, signal);
+    const imageId = await this.#images.idOf(task, signal);
+    // With `processors` the bid has checked the node. An image that is gone from the store is fetched again by the start.
+    if (task.template.container?.processors === undefined)
+      requireProcessor(await this.#engine.images.processorOf(imageId).catch(() => ""));
     await prepareAssets(task, signal);
     await this.#engine.prepare(task);
   }

@@ -12,7 +12,8 @@ export interface ImageConfig {
   readonly Volumes?: object | null;
 }
 
-const describe = (name: string) => inspect<{ readonly Id: string; readonly Config?: ImageConfig | null }>(`/images/${name}/json`);
+const describe = (name: string) =>
+  inspect<{ readonly Id: string; readonly Architecture?: string; readonly Config?: ImageConfig | null }>(`/images/${name}/json`);
 export const readImageConfig = async (id: string): Promise<ImageConfig> => (await describe(`sha256:${id}`)).Config ?? {};
 
 export const dockerImages: ImageStore = {
@@ -21,6 +22,7 @@ export const dockerImages: ImageStore = {
   listIds: () => docker("GET", "/images/json?all=1"),
   has: async (id) => (await describe(`sha256:${id}`).catch(ifStatus(404))) !== null,
   remove: async (id) => void (await docker("DELETE", `/images/sha256:${id}`).catch(ifStatus(404))),
+  processorOf: async (id) => (await describe(`sha256:${id}`)).Architecture ?? "",
   volumesOf: async (id) => Object.keys((await readImageConfig(id)).Volumes ?? {}),
 
   async load(archive, _folder, signal) {

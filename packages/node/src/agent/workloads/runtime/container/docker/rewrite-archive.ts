@@ -7,6 +7,7 @@ import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { pack } from "tar-stream";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { processorName } from "@aether/core/internal/workloads/spec/processors";
 import { readArchive } from "../../../archive/read.ts";
 
 interface Descriptor {
@@ -25,7 +26,7 @@ const replaced = new Set(["manifest.json", "index.json", "oci-layout", "reposito
 /** Files up to `file` are read as JSON, until `all` have been kept. */
 const documentBytesMax = { file: 2 ** 20, all: 16 * 2 ** 20 };
 const nestingMax = 4;
-const architecture = ({ x64: "amd64", ppc64: "ppc64le" } as Partial<Record<string, string>>)[process.arch] ?? process.arch;
+const architecture = processorName(process.arch);
 
 /** `written` rejects with what is wrong with the file. Destroy `tar` to end early. */
 export function rewriteArchive(file: string): { readonly tar: Readable; readonly written: Promise<void> } {
