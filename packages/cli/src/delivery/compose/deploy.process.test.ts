@@ -2,8 +2,10 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { afterAll, expect, it } from "vitest";
+import { hasRegistry, pushArchive, registryLogin, startRegistry, withPassword } from "@aether/node/internal/testing/image-registry";
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { expectExit } from "../../testing/expect-exit.ts";
+import { saveImage } from "../../testing/image-archive.ts";
 import { Operator } from "../../testing/operator.ts";
 import { projectWith } from "./testing/folder.ts";
 
@@ -101,6 +103,40 @@ it(
     expect(await aether(0, "app", "show", "monitor")).toContain("engine-socket");
     await aether(0, "app", "access", "revoke", "monitor", "--yes");
     expect(await operator.json("app", "access", "list")).toEqual({ grants: [] });
+  },
+);
+
+it.skipIf(!hasRegistry())(
+  "a member reads the settings of a private image, and its volume outlasts an image without it",
+  { timeout: 200_000 },
+  async () => {
+    const folder = projectWith({ login: registryLogin });
+    const archive = join(folder, "image.tar");
+    const open = await startRegistry(folder);
+    saveImage(archive, "amd64", { Volumes: { "/data": {} }, StopSignal: "SIGINT" });
+    await pushArchive(open, "old", archive);
+    saveImage(archive, "amd64");
+    await pushArchive(open, "new", archive);
+    await open.close();
+    const registry = await startRegistry(folder, withPassword(folder));
+    onTestFinished(() => registry.close());
+    await aether(0, "secret", "set", `registries/${registry.host}`, `@${join(folder, "login")}`);
+    const deploy = (image: string, flag: string) => {
+      writeFileSync(join(folder, "compose.yaml"), `name: wiki\nservices:\n  pages: { image: "${registry.host}/${image}" }\n`);
+      return aether(0, "deploy", join(folder, "compose.yaml"), flag);
+    };
+
+    await deploy("old", "--detach");
+    const template = async () => {
+      const { code, stdout } = await operator.run("workload", "show", "wiki/pages", "-o", "json");
+      return code === 0 ? (JSON.parse(stdout) as WorkloadShown).spec.template : undefined;
+    };
+    await expect.poll(template, { timeout: 30_000, interval: 1_000 }).toMatchObject({
+      volumes: [{ name: "image-data", path: "/data" }],
+      stop: { signal: "SIGINT" },
+      container: { processors: ["amd64"] },
+    });
+    expect(await deploy("new", "--dry-run")).toContain("an earlier image had VOLUME /data, so the volume image-data keeps it");
   },
 );
 

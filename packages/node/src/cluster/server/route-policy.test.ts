@@ -57,7 +57,7 @@ describe("role × route", () => {
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; " +
-        "owners: list get; images: resolve; names: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
+        "owners: list get; images: resolve settings; names: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
         "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
@@ -74,7 +74,7 @@ describe("role × route", () => {
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; privateNetwork: refusals check; " +
-        "owners: list get remove; images: resolve; names: resolve; failureDomains: list; " +
+        "owners: list get remove; images: resolve settings; names: resolve; failureDomains: list; " +
         "overview: get stream search; telemetry: instances traffic; " +
         "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; log: history auction; feeds: events",
     );
