@@ -57,7 +57,8 @@ describe("role × route", () => {
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; " +
-        "owners: list get; images: resolve settings; names: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
+        "owners: list get; images: resolve settings; names: resolve; failureDomains: list; " +
+        "overview: get stream search; telemetry: instances traffic; " +
         "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
