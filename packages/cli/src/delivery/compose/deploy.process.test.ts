@@ -2,7 +2,13 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { hasRegistry, pushArchive, registryLogin, startRegistry, withPassword } from "@aether/node/internal/testing/image-registry";
+import {
+  hasRegistry,
+  pushArchive,
+  registryLogin,
+  startRegistry,
+  withPassword,
+} from "@aether/node/internal/testing/image-registry";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { saveImage } from "../../testing/image-archive.ts";

@@ -7,7 +7,7 @@ import type { Api } from "../../base/context/api.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { buildForNodes, readArchiveSettings } from "../../workloads/artifact/image-processors.ts";
-import { readProcessors } from "../../workloads/artifact/processors.ts";
+import { readKnownProcessors } from "../../workloads/artifact/processors.ts";
 import { readRegistrySettings, type AskingCluster } from "../../workloads/registry/image-settings.ts";
 import type { ServiceImage, ServiceImages } from "./convert/conversion.ts";
 import { readRunning } from "./fit-limits.ts";
@@ -30,7 +30,8 @@ export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: A
     if (from === "registry") return readOnce(text, () => readRegistrySettings(text, shell, cluster));
     if (from === "file") return readOnce(text, () => readArchiveSettings(text));
     if (from !== "build") return asFault(usage("it is a stored artifact", ""));
-    const nodes = async () => (cluster === undefined ? null : readProcessors(cluster.api, toSpec(file, {}).constraints.pool));
+    const nodes = async () =>
+      cluster === undefined ? null : readKnownProcessors(cluster.api, toSpec(file, {}).constraints.pool);
     const archive = await buildForNodes(text, file, nodes, shell);
     return readOnce(archive, () => readArchiveSettings(archive));
   };

@@ -36,26 +36,29 @@ describe.skipIf(!hasSmallEngines())("with real engines", { timeout: 120_000 }, (
     rmSync(folder, { recursive: true });
   });
 
-  it.each(["podman", "docker"])("%s builds the same bytes twice, whose settings are read and which nodes load", async (engine) => {
-    const build = async (): Promise<string> => {
-      let output = "";
-      const shell = { env: { ...engines.env, AETHER_BUILD_ENGINE: engine }, err: (text: string) => void (output += text) };
-      const archive = await buildImage(join(folder, "web"), {}, shell).catch(() => expect.unreachable(output));
-      onTestFinished(() => rmSync(dirname(archive), { recursive: true }));
-      return archive;
-    };
-    const first = await build();
-    // An archive has times in whole seconds.
-    await sleep(1_100);
-    expect(readFileSync(first).equals(readFileSync(await build()))).toBe(true);
-    expect(await readArchiveSettings(first)).toEqual({
-      processors: ["amd64"],
-      ports: ["3000/tcp"],
-      volumes: ["/data"],
-      stopSignal: "SIGINT",
-      healthcheck: { test: ["CMD", "/check"], intervalMs: 5_000 },
-    });
-    for (const store of [podmanImages, dockerImages])
-      expect(await store.processorOf(await store.load(first, folder, new AbortController().signal))).toBe("amd64");
-  });
+  it.each(["podman", "docker"])(
+    "%s builds the same bytes twice, whose settings are read and which nodes load",
+    async (engine) => {
+      const build = async (): Promise<string> => {
+        let output = "";
+        const shell = { env: { ...engines.env, AETHER_BUILD_ENGINE: engine }, err: (text: string) => void (output += text) };
+        const archive = await buildImage(join(folder, "web"), {}, shell).catch(() => expect.unreachable(output));
+        onTestFinished(() => rmSync(dirname(archive), { recursive: true }));
+        return archive;
+      };
+      const first = await build();
+      // An archive has times in whole seconds.
+      await sleep(1_100);
+      expect(readFileSync(first).equals(readFileSync(await build()))).toBe(true);
+      expect(await readArchiveSettings(first)).toEqual({
+        processors: ["amd64"],
+        ports: ["3000/tcp"],
+        volumes: ["/data"],
+        stopSignal: "SIGINT",
+        healthcheck: { test: ["CMD", "/check"], intervalMs: 5_000 },
+      });
+      for (const store of [podmanImages, dockerImages])
+        expect(await store.processorOf(await store.load(first, folder, new AbortController().signal))).toBe("amd64");
+    },
+  );
 });

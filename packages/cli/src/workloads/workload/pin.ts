@@ -8,7 +8,7 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
 import { buildForNodes, expectProcessor, readArchiveSettings } from "../artifact/image-processors.ts";
-import { readProcessors } from "../artifact/processors.ts";
+import { readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
@@ -48,7 +48,10 @@ export async function pinnedSpec(
       return key === "artifact"
         ? withRunnable(file, text, processors, pinFile, asCommit)
         : withUploadFile(text, pinFile, asCommit);
-    if (from === "build") return pinArchive(await buildForNodes(text, file, processors, shell), `the image of ${text}`);
+    if (from === "build") {
+      const archive = await buildForNodes(text, file, () => readKnownProcessors(connection.api, pool), shell);
+      return pinArchive(archive, `the image of ${text}`);
+    }
     if (from === "registry") {
       const { pinWorkloadImage } = await import("../registry/pin-image.ts");
       const { readRegistrySettings } = await import("../registry/image-settings.ts");
