@@ -4,6 +4,7 @@
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
@@ -67,7 +68,7 @@ function turningOn(): void {
     await rented.aether("cluster upgrade --yes");
     await rented.aether("cluster upgrade --finalize");
     expect(await rented.aether("cluster status")).not.toContain("not at version");
-    expect((await rented.operator.run("health")).stdout).toMatch(/not encrypted.*aether network count/s);
+    expect(Object.values(await rented.operator.run("health")).join("\n")).toMatch(/not encrypted.*aether network count/s);
     expect(await capture()).toEqual(visitorSecrets);
   });
 
@@ -81,6 +82,9 @@ function turningOn(): void {
   step("enforcing loses no request", async () => {
     expect(await rented.aether("network enforce --yes")).toContain("aether workload restart notes/db");
     expect(await capture()).toEqual([]);
+    // Long enough for three checks to fail, if they did not come from the agent's own address.
+    await sleep(8_000);
+    expect(await rented.aether("workload show cache")).toContain("1 of 1 ready");
   });
 
   step("a restart gives the containers of both engines interfaces, and the published port stays at the nodes", async () => {

@@ -125,7 +125,9 @@ export class LazyNetwork {
     // The view has that address before a restarted agent has read its router.
     const block = this.settings && this.#view && networkNodesInView.get(this.#view, this.#options.node)?.blocks[0];
     const located = atOwnAddress(task);
-    if (task.network === undefined || block === undefined || !isIPv4(located.host)) return located;
+    // A check keeps the task as it was when its run began, which may be before the task has joined.
+    const hasJoined = task.network !== undefined || this.#network?.placements.includes(task.id) === true;
+    if (!hasJoined || block === undefined || !isIPv4(located.host)) return located;
     return { ...located, localAddress: reservedAddresses(block).agent };
   }
 
