@@ -1,6 +1,7 @@
 /** What the conversion of a Compose project asks of the cluster's network and ports. */
 import { networkFeatureLevel } from "@aether/core/internal/config/network-settings";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
@@ -8,13 +9,30 @@ import type { ClusterNetwork } from "./convert/conversion.ts";
 
 const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
 
-/** It gives the fewest notes. So a conversion for it, before the cluster is asked, says nothing that turns out to be wrong. */
+/** That of a new cluster. */
 export const usualNetwork: ClusterNetwork = { hasLevel7: true, isEnforcing: true, routed: [] };
 
-export async function readClusterNetwork(api: Api, blueprint: Blueprint): Promise<ClusterNetwork> {
+export async function readClusterNetwork(api: Api, blueprint: Blueprint, isTenant: boolean): Promise<ClusterNetwork> {
   const hasLevel7 = (await readFeatureLevel(api)) >= networkFeatureLevel;
   const isEnforcing = hasLevel7 && (await clientOf(api).cluster.level()).isNetworkEnforced === true;
-  return { hasLevel7, isEnforcing, routed: await listRouted(api, blueprint) };
+  const hostNetworkRemedy = await findHostNetworkRemedy(api, blueprint, { hasLevel7, isTenant });
+  return { hasLevel7, isEnforcing, routed: await listRouted(api, blueprint), hostNetworkRemedy };
+}
+
+export const grantRemedy = (application: string): string =>
+  `for its node's network, deploy again after: ${grantCommand(application, ["host-network"])}`;
+
+/** Undefined if the application has the grant. A rename takes that along. */
+async function findHostNetworkRemedy(
+  api: Api,
+  { name, tenant, renames }: Blueprint,
+  { hasLevel7, isTenant }: { readonly hasLevel7: boolean; readonly isTenant: boolean },
+): Promise<string | undefined> {
+  if (isTenant || tenant !== undefined) return "no tenant gets a node's network, so name each port that it needs in ports";
+  if (!hasLevel7) return `upgrade the cluster; ${grantRemedy(name)}`;
+  const { grants } = await clientOf(api).hostGrants.list();
+  const own = grants.filter(({ application }) => application === name || application === renames?.application);
+  return own.some(({ access }) => access.includes("host-network")) ? undefined : grantRemedy(name);
 }
 
 async function listRouted(api: Api, { name: application, services }: Blueprint): Promise<readonly string[]> {

@@ -10,9 +10,9 @@ async function deployAt(featureLevel: number) {
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
-  const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [] })}\n`);
+  const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [], services: [] })}\n`);
   const api = {
-    call: async () => ({ featureLevel, ...(featureLevel >= 7 && { isNetworkEnforced: true }) }),
+    call: async () => ({ featureLevel, grants: [], ...(featureLevel >= 7 && { isNetworkEnforced: true }) }),
     bytes: async () => [noVolumes],
   } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {}, async () => new Map());

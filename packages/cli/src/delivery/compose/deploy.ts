@@ -7,19 +7,19 @@ import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
-import { readClusterNetwork, usualNetwork } from "./cluster-network.ts";
+import { grantRemedy, readClusterNetwork, usualNetwork } from "./cluster-network.ts";
 import { findingText, importProject, locateBlueprint, type Imported } from "./load.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { listStoredVolumes } from "./convert/stored-volumes.ts";
 import { readClusterImages, unreadImages } from "./images.ts";
-import { fitLimits, targetAt } from "./fit-limits.ts";
+import { fitLimits, readRunning, targetAt } from "./fit-limits.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
-  /** The blueprint as this cluster can take it. */
+  /** The blueprint as this cluster can take it. Only its warnings hold there. */
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
 
@@ -29,34 +29,29 @@ export function readComposeBlueprint(
   choices: Choices,
   readImages = readClusterImages,
 ): ComposeBlueprint {
-  const imported = importProject(call, shell.env, choices, undefined, undefined, usualNetwork);
+  // Until the cluster is asked, the application is taken to have no grant.
+  const assumed = { ...usualNetwork, hostNetworkRemedy: grantRemedy(choices.name ?? "APPLICATION") };
+  let imported = importProject(call, shell.env, choices, undefined, undefined, assumed);
   const complete = completeBlueprint(imported);
-  const withStoredVolumes = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
-    const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
-      ({ workload }) => workload.file.volumes !== undefined,
-    );
-    const volumes = hasVolumes ? (await allItems(api, volumesRoute, {})).items : [];
-    const stored = listStoredVolumes(complete.name, volumes, complete.renames);
-    const isBelowLevel7 = hasVolumes && (await readFeatureLevel(api)) < 7;
-    const destination = { volumes: stored, isBelowLevel7, isTenant: ownTenant !== undefined };
-    const network = await readClusterNetwork(api, complete);
+  const convertForCluster = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
+    const isTenant = ownTenant !== undefined;
+    const network = await readClusterNetwork(api, complete, isTenant);
+    const volumes = listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items, complete.renames);
+    const running = await readRunning(api, complete);
+    const destination = { volumes, running, isBelowLevel7: !network.hasLevel7, isTenant };
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
     const images = network.hasLevel7
       ? await readImages(complete, shell, api, ownTenant)
       : unreadImages(complete, `the cluster is below feature level ${networkFeatureLevel}`);
-    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, destination, network, images));
-    warn(
-      shell,
-      again.warnings.filter((warning) => !complete.warnings.includes(warning)),
-    );
-    return again;
+    imported = importProject(call, shell.env, choices, undefined, destination, network, images);
+    return completeBlueprint(imported);
   };
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...complete,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
     forCluster: (api, ownTenant) =>
-      (fitted ??= withStoredVolumes(api, ownTenant)
+      (fitted ??= convertForCluster(api, ownTenant)
         .then((blueprint) => fitToCluster(blueprint, api, shell))
         .then((blueprint) => fitLimits(blueprint, targetAt(api, ownTenant), shell))),
   };

@@ -32,7 +32,7 @@ export function importProject(
   env: Computer["env"],
   choices: Choices = {},
   to?: string,
-  destination?: Destination,
+  destination: Destination = { volumes: [] },
   network?: ClusterNetwork,
   images?: ServiceImages,
 ): Imported {
@@ -44,21 +44,37 @@ export function importProject(
     const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
     const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
     const project = withoutLabelProxies(readProject(request, computer));
-    const converted = convertProject(project, computer, dirname(path), choices.name, destination, network, images);
-    const refusals = converted.notes.filter(({ kind }) => kind === "refused");
-    if (refusals.length > 0) throw refusal(refusals);
-    const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);
-    if ("ok" in parsed)
-      return { ...converted, notes: [...unread, ...converted.notes], path, blueprint: parsed.ok, variables: project.variables };
-    throw refusal(
-      parsed.errors.map(({ line, message, expected }) => {
+    const convert = (target: Destination): Imported | readonly Finding[] => {
+      const converted = convertProject(project, computer, dirname(path), choices.name, target, network, images);
+      const refusals = converted.notes.filter(({ kind }) => kind === "refused");
+      if (refusals.length > 0) return refusals;
+      const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);
+      if ("ok" in parsed)
+        return { ...converted, notes: [...unread, ...converted.notes], path, blueprint: parsed.ok, variables: project.variables };
+      return parsed.errors.map(({ line, message, expected }) => {
         const origin = converted.originOf(line);
         return { ...origin, message: `in the blueprint of ${origin.key || "the project"}, ${message}`, remedy: expected };
-      }),
-    );
+      });
+    };
+    return convertOrCopy(convert, destination);
   } catch (error) {
     throw error instanceof ComposeFault ? refusal([{ ...error.place, message: error.message, remedy: error.remedy }]) : error;
   }
+}
+
+/**
+ * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get
+ * copies still, unless the project has volumes that it would lose by that.
+ */
+function convertOrCopy(convert: (target: Destination) => Imported | readonly Finding[], destination: Destination): Imported {
+  const usual = convert(destination);
+  if ("blueprint" in usual) return usual;
+  const mounted = [...(destination.running?.values() ?? [])].flatMap(({ volumes }) => volumes);
+  const mayCopy = mounted.every(({ seed, path, ofApplication }) => (seed ?? ofApplication) === undefined && path !== "");
+  const withCopies = mayCopy ? convert({ ...destination, needsCopies: true }) : usual;
+  if (!("blueprint" in withCopies)) throw refusal(usual);
+  const causes = usual.map((cause): Note => ({ ...cause, kind: "changed", message: `filled binds are read-only copies, or else ${cause.message}` }));
+  return { ...withCopies, notes: [...causes, ...withCopies.notes] };
 }
 
 /** The blueprint with absolute paths. */

@@ -47,18 +47,22 @@ export const run: Run = async (call, shell) => {
   const { name } = blueprint;
   const isDry = call.switched("dry-run");
   const copyFields = readCopyFields(call, blueprint);
-  const warningsOfFile = warn(shell, fileWarnings(blueprint));
-  if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
+  const isOffline = isDry && (await readContexts(shell.home)).contexts.length === 0;
+  // What a Compose file becomes depends on the cluster, so its warnings come later.
+  const earlyWarnings = "forCluster" in blueprint && !isOffline ? undefined : warn(shell, fileWarnings(blueprint));
+  if (isOffline) {
     for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
     const preview = buildPreview(blueprint);
     const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
-    printResult(call, shell, { application: name, preview, warnings: warningsOfFile }, words);
+    printResult(call, shell, { application: name, preview, warnings: earlyWarnings }, words);
     return exit.done;
   }
   return withApplications(call, shell, async (connection) => {
+    const fitted = "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
+    const warningsOfFile = earlyWarnings ?? warn(shell, fileWarnings(fitted));
     // What would be refused is refused before anything is uploaded.
     const copy = await fitCopyFields(connection.api, copyFields);
-    const unanswered = { ...(await buildRequest(blueprint, connection, call, shell, true)), ...copy };
+    const unanswered = { ...(await buildRequest(fitted, connection, call, shell, true)), ...copy };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
@@ -67,9 +71,9 @@ export const run: Run = async (call, shell) => {
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
-    const preview = buildPreview(blueprint, planned);
+    const preview = buildPreview(fitted, planned);
     const requireAgents = () => checkAgents({ connection, call, shell }, planned);
-    const upload = () => buildRequest(blueprint, connection, call, shell, false);
+    const upload = () => buildRequest(fitted, connection, call, shell, false);
     // A changed secret restarts its users. So a Compose project's are stored after the last refusal and the uploads, and before missing
     // secrets are warned of.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
@@ -137,13 +141,12 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
  * answers with its plan.
  */
 async function buildRequest(
-  read: Blueprint | ComposeBlueprint,
+  blueprint: Blueprint,
   connection: Connection,
   call: Invocation,
   shell: Shell,
   dryRun: boolean,
 ) {
-  const blueprint = "forCluster" in read ? await read.forCluster(connection.api, await ownTenant(connection.context)) : read;
   const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const services = [];
   for (const { scaling, ...service } of parsed) {

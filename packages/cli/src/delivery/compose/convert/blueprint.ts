@@ -198,7 +198,7 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
   const { ports, routes } = addLabelledRoutes(c, take, service, declared);
   return {
     instances: instances && Number(instances),
-    ports: unlessEmpty(hasHostNetwork(service) ? onHostPorts(ports) : ports),
+    ports: unlessEmpty(hasHostNetwork(c, service) ? onHostPorts(ports) : ports),
     routes,
     ...convertCheck(c, take, service, classifyPorts(service, ports, isFromImage)),
     restart: convertRestart(c, take),

@@ -4,6 +4,8 @@
  *
  * A path that any service binds for writing is in a volume. The outermost bound folder around it is that volume's *root*, and every bind
  * at or below the root mounts a part of it, so that all see the same files. Any other bind is a read-only copy.
+ *
+ * A bind that runs as such a copy, as 0.6.0 made most, stays one until it has `:rw`. A volume would tie its service to one node.
  */
 import { extname, relative, sep } from "node:path";
 import { volumesSection } from "@aether/core/internal/workloads/spec/keys/data";
@@ -39,15 +41,23 @@ export interface BoundVolume {
 /** Folders into which an image's build installs libraries. */
 const dependencyPathPattern = /\/(?:node_modules|vendor|\.?venv)$/;
 
+const emptyFolderBytes = 4_096;
+
 /** By the bind's entry in the Compose file. */
 export function planBoundVolumes(conversion: Conversion, destination: Destination): ReadonlyMap<Node, BoundVolume> {
-  const binds = listBinds(conversion).filter((bind) => mayBeInVolume(conversion, destination, bind));
+  const candidates = listBinds(conversion).filter((bind) => mayBeInVolume(conversion, destination, bind));
+  const copies = candidates.filter((bind) => hasNoAccessMode(bind) && runsAsCopy(conversion, destination, bind));
+  for (const { entry, path } of copies)
+    conversion.note("changed", entry.place, `${path} stays the read-only copy that it is`, "to write there, add :rw; else :ro");
+  const binds = candidates.filter((bind) => !copies.includes(bind));
   const byRoot = Map.groupBy(binds, (bind) => findRoot(conversion, destination, bind, binds));
-  const described = [...byRoot].flatMap(([root, own]) =>
-    own.every(({ isReadOnly }) => isReadOnly) ? [] : describeVolume(conversion, destination, root, own),
-  );
-  const named = described.map((volume) => withFreeName(conversion, destination, volume, described));
-  const volumes = withinVolumeLimit(destination, named);
+  const described = [...byRoot].flatMap(([root, own]) => (hasWriter(own) ? describeVolume(conversion, destination, root, own) : []));
+  const named = described
+    .map((volume) => withFreeName(conversion, destination, volume, described))
+    .map((volume) => withoutUselessSeed(destination, volume))
+    .map((volume) => withoutEmptiedCopies(conversion, destination, volume))
+    .filter((volume) => hasWriter(volume.binds));
+  const volumes = withinVolumeLimit(conversion, destination, named);
   return new Map(volumes.flatMap((volume) => volume.binds.map(({ entry }) => [entry, volume] as const)));
 }
 
@@ -89,7 +99,31 @@ function listBinds(conversion: Conversion): readonly Bind[] {
   );
 }
 
-const mayMountParts = ({ isBelowLevel7, isTenant }: Destination): boolean => isBelowLevel7 !== true && isTenant !== true;
+const maySeed = ({ isBelowLevel7, needsCopies }: Destination): boolean => isBelowLevel7 !== true && needsCopies !== true;
+const mayMountParts = (destination: Destination): boolean => maySeed(destination) && destination.isTenant !== true;
+const hasWriter = (binds: readonly Bind[]): boolean => binds.some(({ isReadOnly }) => !isReadOnly);
+const hasNoAccessMode = ({ entry }: Bind): boolean => child(entry, "read_only") === undefined;
+const hasContent = ({ computer }: Conversion, source: string): boolean => computer.inspect(source)?.isEmpty === false;
+
+function runsAsCopy(conversion: Conversion, { running }: Destination, { service, source, path }: Bind): boolean {
+  const assets = running?.get(service)?.container?.assets ?? [];
+  return assets.some((asset) => asset.path === path) && hasContent(conversion, source);
+}
+
+/** A volume without a seed lacks the files that a running copy shows. */
+function withoutEmptiedCopies(conversion: Conversion, destination: Destination, volume: BoundVolume): BoundVolume {
+  if (volume.isSeeded) return volume;
+  return { ...volume, binds: volume.binds.filter((bind) => !runsAsCopy(conversion, destination, bind)) };
+}
+
+/** The node gives such a volume none of a seed's files, so an upload would only show them to viewers, and restart the service. */
+function hasDataWithoutSeed({ volumes, running }: Destination, name: string, binds: readonly Bind[]): boolean {
+  const users = new Set(binds.map(({ service }) => service));
+  const mounted = [...users].flatMap((service) => running?.get(service)?.volumes ?? []).filter((each) => each.name === name);
+  if (mounted.length === 0 || mounted.some(({ seed }) => seed !== undefined)) return false;
+  const stored = volumes.find((each) => each.name === name && (each.own === undefined || users.has(each.own.service)));
+  return stored !== undefined && (stored.usedBytes === undefined || stored.usedBytes > emptyFolderBytes);
+}
 
 /** A missing file is refused later. Docker would make a folder in its place, which no program expects. */
 function mayBeInVolume(conversion: Conversion, destination: Destination, { source, path }: Bind): boolean {
@@ -114,19 +148,28 @@ function findRoot(conversion: Conversion, destination: Destination, bind: Bind, 
   return (around.findLast((each) => hasStoredVolume(destination, each)) ?? around[0] ?? bind).source;
 }
 
-/** Empty if the cluster is too old for a seed: the files then come as a read-only copy, as they did from 0.6.0. */
+/** Empty if there can be no seed: the files then come as a read-only copy, as they did from 0.6.0. */
 function describeVolume(conversion: Conversion, destination: Destination, root: string, binds: readonly Bind[]): BoundVolume[] {
   const found = conversion.computer.inspect(root);
-  const hasContent = found !== undefined && !found.isEmpty;
-  const withheld = hasContent ? whyNotUploaded(conversion, root) : undefined;
-  const isUploadable =
-    hasContent && withheld === undefined && (!found.isFolder || conversion.computer.listFiles(root).length > 0);
+  const isFile = found?.isFolder === false;
+  const isFilled = hasContent(conversion, root);
+  const withheld = isFilled ? whyNotUploaded(conversion, root) : undefined;
+  const isUploadable = isFilled && withheld === undefined && (isFile || conversion.computer.listFiles(root).length > 0);
   const stored = binds.find((bind) => bind.source === root && hasStoredVolume(destination, bind));
-  if (isUploadable && destination.isBelowLevel7 === true && stored === undefined) return [];
-  const writer = stored ?? binds.find(({ source, isReadOnly }) => source === root && !isReadOnly);
+  if (isUploadable && !maySeed(destination) && stored === undefined) return [];
+  const writers = binds.filter(({ source, isReadOnly }) => source === root && !isReadOnly);
+  // A shared volume keeps its name when the services change their order.
+  const writer = stored ?? writers.find((bind) => mountsVolumeOfItsPath(destination, bind)) ?? writers[0];
   const name = writer === undefined ? nameBySource(conversion, root) : toName(writer.path, "volume");
-  const isSeeded = isUploadable && destination.isBelowLevel7 !== true;
-  return [{ root, name, binds, isFile: found?.isFolder === false, isSeeded, withheld }];
+  return [{ root, name, binds, isFile, isSeeded: isUploadable && maySeed(destination), withheld }];
+}
+
+const mountsVolumeOfItsPath = ({ running }: Destination, { service, path }: Bind): boolean =>
+  running?.get(service)?.volumes.some(({ name }) => name === toName(path, "volume")) === true;
+
+function withoutUselessSeed(destination: Destination, volume: BoundVolume): BoundVolume {
+  if (!volume.isSeeded || !hasDataWithoutSeed(destination, volume.name, volume.binds)) return volume;
+  return { ...volume, isSeeded: false, withheld: "the volume had data before" };
 }
 
 const nameBySource = ({ project }: Conversion, root: string): string =>
@@ -142,6 +185,11 @@ function withFreeName(conversion: Conversion, destination: Destination, volume: 
   const isTaken = namedVolumes.includes(name) || all.some((other) => other !== volume && other.name === name);
   const bySource = nameBySource(conversion, root);
   if (destination.volumes.some((stored) => stored.name === bySource)) return { ...volume, name: bySource };
+  const hasNamesake = ({ definition }: Bind): boolean =>
+    itemsOf(child(definition, "volumes")).some(
+      (entry) => textAt(entry, "type") === "volume" && toName(textAt(entry, "source") ?? textAt(entry, "target") ?? "", "volume") === name,
+    );
+  if (binds.some(hasNamesake)) return { ...volume, name: bySource };
   if (!isShared || !isTaken) return volume;
   if (!binds.some((bind) => bind.source === root && hasStoredVolume(destination, bind))) return { ...volume, name: bySource };
   // One that has data keeps its name. Without a seed it can stay its writer's own.
@@ -149,7 +197,7 @@ function withFreeName(conversion: Conversion, destination: Destination, volume: 
 }
 
 /** Beyond a service's limit, seeded files and then seeded folders become read-only copies. A write to one fails, so nothing is lost unseen. */
-function withinVolumeLimit(destination: Destination, volumes: readonly BoundVolume[]): readonly BoundVolume[] {
+function withinVolumeLimit(conversion: Conversion, destination: Destination, volumes: readonly BoundVolume[]): readonly BoundVolume[] {
   const kept = new Set(volumes);
   const isOverLimit = ({ definition }: Bind): boolean => {
     const others = itemsOf(child(definition, "volumes")).filter((entry) => textAt(entry, "type") === "volume");
@@ -157,7 +205,9 @@ function withinVolumeLimit(destination: Destination, volumes: readonly BoundVolu
     return others.length + bound.length > volumesSection.entriesMax;
   };
   const exists = ({ name }: BoundVolume): boolean => destination.volumes.some((stored) => stored.name === name);
-  const spare = volumes.filter((volume) => volume.isSeeded && !exists(volume));
+  // The copy of an empty folder is in memory, where writes succeed and do not last.
+  const hasEmptyPart = ({ binds }: BoundVolume): boolean => binds.some(({ source }) => !hasContent(conversion, source));
+  const spare = volumes.filter((volume) => volume.isSeeded && !exists(volume) && !hasEmptyPart(volume));
   for (const volume of spare.toSorted((a, b) => Number(b.isFile) - Number(a.isFile)))
     if (volume.binds.some(isOverLimit)) kept.delete(volume);
   return [...kept];

@@ -40,6 +40,8 @@ export interface ClusterNetwork {
   readonly isEnforcing: boolean;
   /** The application's services that have a route now. */
   readonly routed: readonly string[];
+  /** Set if the application may not have its nodes' network: what to do about that. */
+  readonly hostNetworkRemedy?: string | undefined;
 }
 
 /** What is known of a service's image: its settings, or why they could not be read. */

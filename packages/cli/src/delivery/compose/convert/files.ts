@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { basename, join, relative, sep } from "node:path";
 import { sopsFault } from "@aether/core/internal/kernel/text/sops-text";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
 import { secretName, withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { hideInConfig } from "./passwords.ts";
@@ -80,6 +81,7 @@ interface OwnFile {
 const envName = /^\.env(?:\.|$)|\.env$/;
 /** Packing a folder leaves these out. */
 const unpackedName = /^\.env(?:\.|$)/;
+const keyStoreName = /\.(?:key|p12|pfx|jks)$/;
 const keyName = /\.(?:key|pem|json)$|^id_|_key$/;
 
 /** Such as `~/.aws` and `~/.kube/config`. */
@@ -91,10 +93,16 @@ function readKey({ computer }: Conversion, file: string): string | undefined {
   return typeof text === "string" && /-----BEGIN [A-Z ]*PRIVATE KEY/.test(text) ? text : undefined;
 }
 
+/** Its content. A larger one than a secret can be is a list of authorities. */
+function readKeyStore({ computer }: Conversion, file: string): string | undefined {
+  const survey = keyStoreName.test(file) ? computer.survey(file, { bytes: secretBytesMax, files: 1 }) : undefined;
+  return typeof survey === "object" ? survey[0]?.head : undefined;
+}
+
 /** A bound file that becomes a secret, and so stays out of every volume. */
 export const isSecretFile = (c: Conversion, file: string, path: string): boolean =>
   c.computer.inspect(file)?.isEmpty !== true &&
-  (readKey(c, file) !== undefined || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each))));
+  ((readKey(c, file) ?? readKeyStore(c, file)) !== undefined || listSecretFiles(c).includes(file) || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each))));
 
 /** A seed is read, and if it has changed uploaded, at each deployment. */
 const seedLimits = { bytes: 32 * 2 ** 20, files: 5_000 };
@@ -118,7 +126,7 @@ export function whyNotUploaded(c: Conversion, source: string): string | undefine
     if (databaseName.test(name) || beginsAsDatabase(head)) return `${c.pathOf(file)} belongs to a database`;
     if (unpackedName.test(name)) continue;
     if (secrets.includes(file) || c.project.envFiles.has(file) || envName.test(name)) return `${c.pathOf(file)} holds secrets`;
-    if (privateKeyText.test(head) || /\.(?:key|p12|pfx|jks)$/.test(name)) return `${c.pathOf(file)} holds a private key`;
+    if (privateKeyText.test(head) || keyStoreName.test(name)) return `${c.pathOf(file)} holds a private key`;
   }
   return undefined;
 }
@@ -126,7 +134,7 @@ export function whyNotUploaded(c: Conversion, source: string): string | undefine
 /** As an asset, whose bytes nothing interprets; or as a secret, if it is a key, an env file or a personal one. */
 export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): undefined {
   const found = c.computer.inspect(file);
-  const key = readKey(c, file);
+  const key = readKey(c, file) ?? readKeyStore(c, file);
   if (found?.isEmpty === true) return void shown.files.push({ path, content: "", mode });
   const isPrivate = isSecretFile(c, file, path);
   const isCiphertext = isEncrypted(c, file);
@@ -139,7 +147,9 @@ export function showFile(c: Conversion, shown: Shown, { file, path, mode, applic
   const title = relative(isPersonal(c, file) ? c.computer.home : c.project.folder, file).replace(/^[./\\]+/, "");
   // A deployment changes no secret. So a renewed key is another secret, which comes and goes with its certificate's release.
   const name = secretName(application, key === undefined ? title : `${title}-${hash("sha256", key).slice(0, 8)}`);
-  showSecret(c, shown, { name, file }, path, mode, origin);
+  // Up to 0.6.0 these were uploads, which a program could read also after it had changed its user.
+  const wasUpload = readKey(c, file) === undefined && (key !== undefined || listSecretFiles(c).includes(file));
+  showSecret(c, shown, { name, file }, path, mode ?? (wasUpload ? "444" : undefined), origin);
   c.note("secret", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
 }
 

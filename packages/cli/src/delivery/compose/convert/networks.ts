@@ -3,6 +3,7 @@ import { defaultNetwork } from "@aether/core/internal/workloads/spec/container-n
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, isTable, isTrue, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
+import { hasHostNetwork } from "./host-access.ts";
 
 /** By their keys in the Compose file. */
 export function networksOf({ services }: Project, key: string): readonly string[] {
@@ -37,7 +38,7 @@ export function checkNetworks(c: Conversion, networks: Node | undefined): void {
 /** `mentions`: see `readMentions`. */
 export function convertNetworks(c: Conversion, key: string, service: Node, mentions: string): Table {
   const take = c.open(service, "service");
-  if (textAt(service, "network_mode") === "host") return convertLookups(c, take);
+  if (hasHostNetwork(c, service)) return convertLookups(c, take);
   checkMode(c, take("network_mode"));
   noteFixedAddresses(c, key, service, mentions);
   const isClosed = isInternal(c.project, key);
@@ -71,7 +72,7 @@ function nameOf(project: Project, key: string): string {
 
 function checkMode(c: Conversion, mode: Node | undefined): void {
   const [kind = "", other] = (scalarText(mode) ?? "default").split(":");
-  if (mode === undefined || ["bridge", "default", "none"].includes(kind)) return;
+  if (mode === undefined || ["bridge", "default", "host", "none"].includes(kind)) return;
   const remedy =
     other === undefined
       ? "remove it, and name the network in networks"

@@ -3,6 +3,7 @@
  * so after the service is renamed its data is found only by asking the cluster.
  */
 import type { Renames } from "@aether/core/internal/delivery/rename/commands";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 
 /** Compose gives volumes no size, and a blueprint needs one. */
 export const assumedSize = "5GiB";
@@ -12,12 +13,17 @@ export interface Destination {
   readonly volumes: readonly StoredVolume[];
   readonly isBelowLevel7?: boolean;
   readonly isTenant?: boolean;
+  /** What the services and jobs run with now, by the names that the blueprint gives them. */
+  readonly running?: ReadonlyMap<string, Template>;
+  /** Filled binds are read-only copies, as up to 0.6.0, because the project is refused with their volumes. */
+  readonly needsCopies?: boolean;
 }
 
 /** A volume that the cluster has of this application. */
 export interface StoredVolume {
   readonly name: string;
   readonly sizeBytes?: number | undefined;
+  readonly usedBytes?: number | undefined;
   /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
   readonly own?: { readonly service: string; readonly from: string };
 }
@@ -38,17 +44,18 @@ export function listStoredVolumes(
     readonly fullName?: string;
     readonly deleting: boolean;
     readonly sizeBytes?: number;
+    readonly usedBytes?: number;
   }[],
   { application: formerApplication = application, parts = [] }: Renames = {},
 ): readonly StoredVolume[] {
   const hasVolumes = volumes.some(({ fullName }) => fullName?.startsWith(`${application}/`));
   const prefix = `${hasVolumes ? application : formerApplication}/`;
-  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes }): StoredVolume[] => {
+  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes, usedBytes }): StoredVolume[] => {
     if (deleting || !fullName.startsWith(prefix)) return [];
     const [first = "", slot, name] = fullName.slice(prefix.length).split(".");
-    if (name === undefined) return [{ name: first, sizeBytes }];
+    if (name === undefined) return [{ name: first, sizeBytes, usedBytes }];
     const service = parts.find(({ from }) => from === first)?.to ?? first;
-    return slot === "0" ? [{ name, sizeBytes, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
+    return slot === "0" ? [{ name, sizeBytes, usedBytes, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
   });
 }
 

@@ -163,7 +163,8 @@ function longVolume(node: Node): Node {
   const other = options.find((option) => !plainOptions.has(option));
   const bind = other && withFields({ ...node, value: null }, { [/^z$/i.test(other) ? "selinux" : "propagation"]: other });
   const type = /^(?:[./~]|[A-Za-z]:)/.test(source ?? "") ? "bind" : "volume";
-  return tableAt(node, Object.entries({ type, source, target, read_only: options.includes("ro") || undefined, bind }));
+  const isReadOnly = options.includes("ro") || (options.includes("rw") ? false : undefined);
+  return tableAt(node, Object.entries({ type, source, target, read_only: isReadOnly, bind }));
 }
 
 function device(node: Node): Node {

@@ -1,0 +1,120 @@
+/** Compose files that 0.6.0 has deployed go on working when they are deployed again. */
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { describe, expect, it } from "vitest";
+import type { Api } from "../../base/context/api.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readComposeBlueprint } from "./deploy.ts";
+import { projectWith } from "./testing/folder.ts";
+
+interface Cluster {
+  readonly featureLevel?: number;
+  readonly tenant?: string;
+  readonly granted?: readonly string[];
+  /** What `web` runs with: the paths of its read-only copies, and the bytes that each of its volumes holds. */
+  readonly copies?: readonly string[];
+  readonly volumes?: Readonly<Record<string, number>>;
+}
+
+function playCluster({ featureLevel = 7, granted = [], copies = [], volumes = {} }: Cluster): Api {
+  const template = {
+    resources: {},
+    volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
+    container: { assets: copies.map((path) => ({ path })) },
+  };
+  const page = {
+    index: 1,
+    services: [{ name: "web", application: "shop", fullName: "shop/web", sides: [{ workload: "web" }] }],
+    volumes: Object.entries(volumes).map(([name, usedBytes]) => ({
+      id: `web.0.${name}`,
+      fullName: `shop/web.0.${name}`,
+      usedBytes,
+    })),
+  };
+  const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template } };
+  return { call: async () => answer, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
+}
+
+async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<string, string>> = {}) {
+  const file = projectWith({ "compose.yaml": `services:\n  web: { image: web, ${keys} }\nvolumes: { conf: }\n`, ...files });
+  const call = { args: { file }, texts: () => [] } as unknown as Invocation;
+  const shell = { env: {}, err: () => undefined } as unknown as Shell;
+  const read = readComposeBlueprint(call, shell, {}, async () => new Map());
+  const { services, warnings } = await read.forCluster(playCluster(cluster), cluster.tenant);
+  return { web: services[0]!.workload.file, told: warnings.join("\n") };
+}
+
+describe("network_mode: host", () => {
+  const keys = 'network_mode: host, ports: ["8080:3000"], sysctls: { net.core.somaxconn: 1024 }';
+
+  it.each([
+    [{}, "aether app access grant shop --host-network"],
+    [{ granted: ["privileged"] }, "aether app access grant shop --host-network"],
+    [{ tenant: "acme", granted: ["host-network"] }, "no tenant"],
+    [{ featureLevel: 6 }, "upgrade"],
+  ])("keeps a network of its own in the cluster %j", async (cluster, remedy) => {
+    const { web, told } = await deployWeb(keys, cluster);
+    expect(web.host_network).toBeUndefined();
+    expect(toSpec(web, {}).template.ports).toMatchObject([{ host: 8080, to: 3000 }]);
+    expect(told).toContain(remedy);
+  });
+
+  it("gets the node's network once that is granted", async () => {
+    const { web, told } = await deployWeb("network_mode: host", { granted: ["host-network"] });
+    expect(web.host_network).toBe(true);
+    expect(told).not.toContain("network of its own");
+  });
+});
+
+describe("a bind without :ro", () => {
+  const site = { "html/index.html": "hello" };
+
+  it("stays the read-only copy that runs, until it has :rw", async () => {
+    const { web, told } = await deployWeb("volumes: [./html:/www]", { copies: ["/www"] }, site);
+    expect(web).toMatchObject({ assets: [{ path: "/www" }] });
+    expect(web.volumes).toBeUndefined();
+    expect(told).toContain(":rw");
+    expect(told).not.toContain("becomes the volume");
+    expect((await deployWeb("volumes: [./html:/www:rw]", { copies: ["/www"] }, site)).web.volumes).toHaveLength(1);
+  });
+
+  it("never turns from a copy into a volume that lacks its files", async () => {
+    const files = { ...site, "html/places": "SQLite format 3\0" };
+    const { web } = await deployWeb("volumes: [./html:/www:rw]", { copies: ["/www"] }, files);
+    expect(web).toMatchObject({ assets: [{ path: "/www" }] });
+  });
+
+  it("is a copy where a volume would have the file refused", async () => {
+    const keys = "volumes: [./html:/www], expose: [80], x-aether: { routes: [{ host: a.test }], deployment: { strategy: canary } }";
+    const { web, told } = await deployWeb(keys, {}, site);
+    expect(web).toMatchObject({ assets: [{ path: "/www" }] });
+    expect(told).toContain("two releases cannot run side by side");
+  });
+
+  it("gets another name than the service's named volume", async () => {
+    const { web } = await deployWeb("volumes: [./html:/conf, conf:/etc/app]", {}, site);
+    expect(web.volumes?.map(({ name }) => name)).toEqual(["bind-html", "conf"]);
+  });
+
+  it("of a key store is a secret, and no empty file", async () => {
+    const { web } = await deployWeb("volumes: [./site.jks:/site.jks]", {}, { "site.jks": "keys" });
+    expect(web).toMatchObject({ files: [{ path: "/site.jks", content: expect.stringContaining("secrets:shop/site.jks") }] });
+  });
+});
+
+describe("a volume that has data", () => {
+  const files = { "data/customers.csv": "Ann", "data/app.ini": "a=1" };
+
+  it("causes no upload of its folder, which an empty one does", async () => {
+    const seedFor = async (data: number) =>
+      (await deployWeb("volumes: [./data:/data]", { volumes: { data } }, files)).web.volumes?.[0]?.seed;
+    expect(await seedFor(2 ** 20)).toBeUndefined();
+    expect(await seedFor(4_096)).toBeDefined();
+  });
+
+  it("does not take the place of a file in its folder that runs as a copy", async () => {
+    const cluster = { volumes: { data: 2 ** 20 }, copies: ["/etc/app.ini"] };
+    const { web } = await deployWeb("volumes: [./data:/data, ./data/app.ini:/etc/app.ini:ro]", cluster, files);
+    expect(web).toMatchObject({ assets: [{ path: "/etc/app.ini" }], volumes: [{ name: "data" }] });
+  });
+});
