@@ -7,7 +7,7 @@ import { isSet, keysOfLevel } from "./keys/places.ts";
 import { privatePortsOf } from "./private-ports.ts";
 import { isUsualSignal } from "./signals.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { mountsApplicationVolume } from "./storage.ts";
+import { hasManyVolumes, mountsApplicationVolume, plainVolumesMax } from "./storage.ts";
 
 const keys = keysOfLevel(7);
 /** An older agent can run a port with `private = false`, so that key counts for agents only where a port has to be filtered. */
@@ -18,6 +18,7 @@ export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
   ...level7Names(spec.template),
   ...level7Signal(spec.template),
+  ...level7Volumes(spec.template),
   ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
@@ -36,6 +37,9 @@ export function level7Names(template: Template): readonly string[] {
 export const level7Signal = ({ stop: { signal } }: Template): readonly string[] =>
   signal === undefined || isUsualSignal(signal) ? [] : [`the stop signal ${signal}`];
 
+export const level7Volumes = (template: Template): readonly string[] =>
+  hasManyVolumes(template) ? [`more than ${plainVolumesMax} volumes`] : [];
+
 function findReferencedAlias(template: Template): string | undefined {
   const { references, hostAliases, uses = [] } = template;
   if (references === undefined || hostAliases === undefined) return undefined;
@@ -48,4 +52,5 @@ export const needsLevel7Agent = (template: Template): boolean =>
   privatePortsOf(template, false).length > 0 ||
   level7Names(template).length > 0 ||
   level7Signal(template).length > 0 ||
+  hasManyVolumes(template) ||
   agentKeys.some((key) => isSet(key, { template }));

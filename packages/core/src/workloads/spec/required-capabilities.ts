@@ -1,6 +1,6 @@
 /** All that a template asks of a node besides room, as members put it into a call for bids. */
 import { level6AgentKeys } from "./level6-template.ts";
-import { level7Names, level7Signal } from "./level7.ts";
+import { level7Names, level7Signal, level7Volumes } from "./level7.ts";
 import { listNeeds, scopedNamesNeed } from "./needs.ts";
 import type { Template } from "./spec.ts";
 import { mountsApplicationVolume } from "./storage.ts";
@@ -12,6 +12,7 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   if (mountsApplicationVolume(template)) levelNeeds.push("level-7:a volume of the application");
   levelNeeds.push(...listFillingKeys(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
+  levelNeeds.push(...level7Volumes(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
   const { networks, extraHosts, nameservers } = template.container ?? {};
   if (networks !== undefined) levelNeeds.push("level-7:networks");

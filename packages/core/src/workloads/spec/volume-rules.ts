@@ -13,7 +13,7 @@ import { firmwarePath } from "./firmware.ts";
 import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./rules.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { isReader, isShared, withStorage, type Storage } from "./storage.ts";
+import { hasManyVolumes, isReader, isShared, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
 
 type Entry = Template["volumes"][number];
 /** `path` starts at the entry. */
@@ -38,6 +38,12 @@ const nfsExport = /^(?:[A-Za-z0-9][\w.-]*|\[[\dA-Fa-f:.]+\]):\//;
 const refusedMountOption = /(?:^|,)(r?bind|move|remount|loop|bg|ro|suid|dev|helper|[Xx]-[^,=]*)(?:[,=]|$)/;
 
 export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
+  if (spec.template.kind !== "container" && hasManyVolumes(spec.template))
+    yield {
+      path: ["template", "volumes", plainVolumesMax],
+      message: `only a container has more than ${plainVolumesMax} volumes`,
+      hint: "put several folders into one volume",
+    };
   for (const [index, entry] of spec.template.volumes.entries()) {
     const entryPath = ["template", "volumes", index];
     yield* portabilityFaults(entry, entryPath, spec);

@@ -221,10 +221,10 @@ const Volume = Schema.Struct(
 );
 
 export const volumesSection = {
-  doc: "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton.",
-  entriesMax: 8,
+  doc: "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton. Only a container has more than 8.",
+  entriesMax: 32,
   keys: volumeKeys,
-  stored: field("template.volumes", listOf(Volume, 8), { default: [] }),
+  stored: field("template.volumes", listOf(Volume, 32), { default: [] }),
 } satisfies WorkloadSection;
 
 /** The engine follows a link that another container puts in the subpath's place after the agent has checked it. */
