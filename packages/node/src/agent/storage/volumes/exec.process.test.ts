@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
-import { afterAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { folderDriver, volumeFolder } from "../drivers/folder.ts";
 import { emptyView } from "../../link/view.ts";
 import { TestNode } from "../../workloads/migration/testing/two-nodes.ts";
@@ -41,6 +41,21 @@ it.skipIf(!canMount)("follows no link out of the volume, in either direction", a
   expect(await copy("upload", "./link/new")).toEqual([3, false]);
   expect(await copy("upload", ".")).toEqual([0, false]);
   expect([readdirSync(outside), readdirSync(volume)]).toEqual([["key"], ["link", "new", "rows"]]);
+});
+
+it.skipIf(!canMount)("follows none with a mount(8) that ignores nosymfollow", async () => {
+  const programs = mkdtempSync(join(dataDir, "programs-"));
+  const mount = execFileSync("sh", ["-c", "command -v mount"], { encoding: "utf8" }).trim();
+  const script = `#!/bin/sh\n: >"$0.used"\nexec ${mount} -n --bind -o "$(echo "$4" | sed s/,nosymfollow//)" "$5" "$6"\n`;
+  writeFileSync(join(programs, "mount"), script, { mode: 0o755 });
+  vi.stubEnv("PATH", `${programs}:${process.env["PATH"]}`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(programs, { recursive: true });
+  });
+  expect(await copy("download", "./rows")).toEqual([0, true]);
+  expect(await copy("download", "./link/key")).toEqual([3, false]);
+  expect(readdirSync(programs)).toContain("mount.used");
 });
 
 it.skipIf(!canMount || !isRoot)("writes as the owner of the volume", async () => {
