@@ -6,7 +6,7 @@ import { beforeEach, expect, it } from "vitest";
 import { projectLabel, serviceLabel } from "./docker-host.ts";
 import { importData, type Session } from "./import-data.ts";
 
-const usual = { state: "running", isSourceRunning: false, hasData: false, breaks: false };
+const usual = { state: "running", isSourceRunning: false, hasData: false, breaks: false, typed: "" };
 let played = { ...usual };
 let steps: string[] = [];
 
@@ -73,7 +73,7 @@ async function importWith(...switches: readonly string[]): Promise<string> {
     texts: () => [],
     duration: () => undefined,
   };
-  const shell = { env: {}, out: (text: string) => (printed += text), err: () => undefined };
+  const shell = { env: {}, out: (text: string) => (printed += text), err: () => undefined, inIsTerminal: played.typed !== "", ask: async () => played.typed };
   await importData({ connection: { api }, call, shell, docker, openStream } as unknown as Session);
   return printed;
 }
@@ -98,6 +98,15 @@ it("refuses a volume with data, unless told", async () => {
   expect(steps).toEqual(["stop", "start"]);
   await importWith("replace");
   expect(steps).toContain("filled");
+});
+
+it("asks at a terminal before it replaces data", async () => {
+  played = { ...usual, hasData: true, typed: "yes" };
+  await expect(importWith()).rejects.toThrow("not confirmed");
+  expect(steps).toEqual([]);
+  played.typed = "shop";
+  await importWith();
+  expect(steps).toEqual(["stop", "filled", "start"]);
 });
 
 it("starts nothing after a copy that has failed, and no service that was stopped before", async () => {

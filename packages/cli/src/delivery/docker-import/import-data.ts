@@ -30,6 +30,8 @@ interface Copy extends Pair {
   readonly fullName: string;
   readonly node: string;
   readonly usedBytes: number;
+  /** What the volume holds may be deleted. */
+  readonly replaces: boolean;
 }
 
 export interface Session {
@@ -59,8 +61,8 @@ export async function importData(session: Session): Promise<void> {
   const containers = await findProject(session, application);
   const copies = await planCopies(session, pairVolumes(await readTemplates(connection.api, shown), containers));
   const isDry = call.switched("dry-run");
-  if (!isDry) checkBothSides(call, containers, copies);
-  const sizes = isDry ? [] : await whileStopped(session, shown, copies);
+  if (!isDry) refuseRunning(call, containers);
+  const sizes = isDry ? [] : await whileStopped(session, shown, await withConsent(session, application, copies));
   const volumes = copies.map((copy, at) => ({ volume: copy.fullName, source: sourceText(copy), bytes: sizes[at] ?? null }));
   const lines = volumes.map(({ volume, source, bytes }) =>
     printable(`${bytes === null ? "would copy" : `copied ${bytesText(bytes)} of`} ${source} to ${volume}`),
@@ -102,7 +104,7 @@ async function planCopies({ connection, call, shell }: Session, pairs: readonly 
     const volume = stored.find(({ id }) => id === pair.id);
     const { fullName = pair.id, node = "", usedBytes = 0 } = volume ?? {};
     if (chosen.length > 0 && !chosen.some((name) => [pair.name, pair.id, fullName].includes(name))) return [];
-    if (source !== undefined && volume !== undefined) return [{ ...pair, source, fullName, node, usedBytes }];
+    if (source !== undefined && volume !== undefined) return [{ ...pair, source, fullName, node, usedBytes, replaces: call.switched("replace") }];
     const why = volume === undefined ? "its service has not been placed yet" : "the Docker host has nothing mounted at its path";
     shell.err(`warning: ${fullName} is left out: ${why}\n`);
     return [];
@@ -113,7 +115,7 @@ async function planCopies({ connection, call, shell }: Session, pairs: readonly 
   throw new Failure(exit.notFound, message, "deploy the Compose file first, then see: aether volume list");
 }
 
-function checkBothSides(call: Invocation, containers: readonly DockerContainer[], copies: readonly Copy[]): void {
+function refuseRunning(call: Invocation, containers: readonly DockerContainer[]): void {
   const running = containers.filter(({ State }) => State.Running).map(({ Name }) => printable(Name.slice(1)));
   if (running.length > 0 && !call.switched("while-running"))
     throw new Failure(
@@ -121,8 +123,21 @@ function checkBothSides(call: Invocation, containers: readonly DockerContainer[]
       `containers of the project still run on the Docker host: ${running.join(", ")}`,
       "run docker compose stop there; --while-running copies all the same, and a database's copy may then be damaged",
     );
-  const filled = copies.filter(({ usedBytes }) => usedBytes > emptyBytesMax);
-  if (filled.length > 0 && !call.switched("replace")) throw hasData(filled);
+}
+
+/** Most services write at their first start. So at a terminal it asks, where a script is refused. The sizes that members know may be old. */
+async function withConsent({ call, shell }: Session, application: string, copies: readonly Copy[]): Promise<readonly Copy[]> {
+  if (call.switched("replace")) return copies;
+  if (!shell.inIsTerminal) {
+    const filled = copies.filter(({ usedBytes }) => usedBytes > emptyBytesMax);
+    if (filled.length > 0) throw hasData(filled);
+    return copies;
+  }
+  const lines = copies.map(({ fullName, usedBytes }) => `  ${printable(fullName)}: about ${bytesText(usedBytes)}`);
+  shell.err(["This deletes what these volumes hold now:", ...lines, ""].join("\n"));
+  if ((await shell.ask(`Type ${application} to go on: `)).trim() !== application)
+    throw new Failure(exit.rejected, "not confirmed: nothing was changed", "--volume chooses volumes");
+  return copies.map((copy) => ({ ...copy, replaces: true }));
 }
 
 const hasData = (copies: readonly Copy[]): Failure =>
@@ -157,7 +172,7 @@ async function whileStopped(
   try {
     await awaitStop(session, shown);
     // An empty archive changes nothing, and the node first says whether the volume has data.
-    for (const copy of session.call.switched("replace") ? [] : copies)
+    for (const copy of copies.filter(({ replaces }) => !replaces))
       if ((await upload(session, copy, [tarEnd])).code === hasDataCode) filled.push(copy);
     for (const copy of filled.length > 0 ? [] : copies) sizes.push(await copyVolume(session, copy));
   } catch (error) {
@@ -213,13 +228,13 @@ async function copyVolume(session: Session, copy: Copy): Promise<number> {
 }
 
 async function upload(
-  { connection, call, openStream: open }: Session,
+  { connection, openStream: open }: Session,
   copy: Copy,
   archive: Iterable<Buffer> | AsyncIterable<Buffer>,
 ) {
-  const { workload, name, node } = copy;
+  const { workload, name, node, replaces } = copy;
   const placement = `${workload}.0`;
-  const wholeVolume = { name, replaces: call.switched("replace") };
+  const wholeVolume = { name, replaces };
   const request = { t: "upload", placement, atRest: true, path: ".", name, wholeVolume } as const;
   const stream = await open(connection.context, { workload, name: placement, node }, request);
   const [, errors, code] = await Promise.all([stream.end.transmit(channels.stdin, archive), text(stream.stderr), stream.exited]);
