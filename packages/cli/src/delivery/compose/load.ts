@@ -73,7 +73,11 @@ function convertOrCopy(convert: (target: Destination) => Imported | readonly Fin
   const mayCopy = mounted.every(({ seed, path, ofApplication }) => (seed ?? ofApplication) === undefined && path !== "");
   const withCopies = mayCopy ? convert({ ...destination, needsCopies: true }) : usual;
   if (!("blueprint" in withCopies)) throw refusal(usual);
-  const causes = usual.map((cause): Note => ({ ...cause, kind: "changed", message: `filled binds are read-only copies, or else ${cause.message}` }));
+  const causes = usual.map((cause): Note => ({
+    ...cause,
+    kind: "changed",
+    message: `filled binds are read-only copies, or else ${cause.message}`,
+  }));
   return { ...withCopies, notes: [...causes, ...withCopies.notes] };
 }
 

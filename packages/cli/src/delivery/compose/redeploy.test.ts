@@ -85,7 +85,8 @@ describe("a bind without :ro", () => {
   });
 
   it("is a copy where a volume would have the file refused", async () => {
-    const keys = "volumes: [./html:/www], expose: [80], x-aether: { routes: [{ host: a.test }], deployment: { strategy: canary } }";
+    const keys =
+      "volumes: [./html:/www], expose: [80], x-aether: { routes: [{ host: a.test }], deployment: { strategy: canary } }";
     const { web, told } = await deployWeb(keys, {}, site);
     expect(web).toMatchObject({ assets: [{ path: "/www" }] });
     expect(told).toContain("two releases cannot run side by side");

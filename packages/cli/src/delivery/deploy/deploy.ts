@@ -58,7 +58,8 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   return withApplications(call, shell, async (connection) => {
-    const fitted = "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
+    const fitted =
+      "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
     const warningsOfFile = earlyWarnings ?? warn(shell, fileWarnings(fitted));
     // What would be refused is refused before anything is uploaded.
     const copy = await fitCopyFields(connection.api, copyFields);
@@ -140,13 +141,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
  * Pins what the blueprint names (artifacts, images, scaling models) to digests. With `dryRun` nothing is uploaded, and the cluster only
  * answers with its plan.
  */
-async function buildRequest(
-  blueprint: Blueprint,
-  connection: Connection,
-  call: Invocation,
-  shell: Shell,
-  dryRun: boolean,
-) {
+async function buildRequest(blueprint: Blueprint, connection: Connection, call: Invocation, shell: Shell, dryRun: boolean) {
   const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const services = [];
   for (const { scaling, ...service } of parsed) {

@@ -73,7 +73,13 @@ async function importWith(...switches: readonly string[]): Promise<string> {
     texts: () => [],
     duration: () => undefined,
   };
-  const shell = { env: {}, out: (text: string) => (printed += text), err: () => undefined, inIsTerminal: played.typed !== "", ask: async () => played.typed };
+  const shell = {
+    env: {},
+    out: (text: string) => (printed += text),
+    err: () => undefined,
+    inIsTerminal: played.typed !== "",
+    ask: async () => played.typed,
+  };
   await importData({ connection: { api }, call, shell, docker, openStream } as unknown as Session);
   return printed;
 }

@@ -104,7 +104,8 @@ async function planCopies({ connection, call, shell }: Session, pairs: readonly 
     const volume = stored.find(({ id }) => id === pair.id);
     const { fullName = pair.id, node = "", usedBytes = 0 } = volume ?? {};
     if (chosen.length > 0 && !chosen.some((name) => [pair.name, pair.id, fullName].includes(name))) return [];
-    if (source !== undefined && volume !== undefined) return [{ ...pair, source, fullName, node, usedBytes, replaces: call.switched("replace") }];
+    if (source !== undefined && volume !== undefined)
+      return [{ ...pair, source, fullName, node, usedBytes, replaces: call.switched("replace") }];
     const why = volume === undefined ? "its service has not been placed yet" : "the Docker host has nothing mounted at its path";
     shell.err(`warning: ${fullName} is left out: ${why}\n`);
     return [];
@@ -227,11 +228,7 @@ async function copyVolume(session: Session, copy: Copy): Promise<number> {
   );
 }
 
-async function upload(
-  { connection, openStream: open }: Session,
-  copy: Copy,
-  archive: Iterable<Buffer> | AsyncIterable<Buffer>,
-) {
+async function upload({ connection, openStream: open }: Session, copy: Copy, archive: Iterable<Buffer> | AsyncIterable<Buffer>) {
   const { workload, name, node, replaces } = copy;
   const placement = `${workload}.0`;
   const wholeVolume = { name, replaces };

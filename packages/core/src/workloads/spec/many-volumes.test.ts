@@ -6,7 +6,12 @@ import { templateOf } from "./testing/specs.ts";
 import { volumeFaults } from "./volume-rules.ts";
 
 function specWith(kind: Template["kind"], count: number): WorkloadSpec {
-  const volumes = Array.from({ length: count }, (_, at) => ({ name: `v${at}`, path: `/v${at}`, sizeBytes: 1, driver: "folder" as const }));
+  const volumes = Array.from({ length: count }, (_, at) => ({
+    name: `v${at}`,
+    path: `/v${at}`,
+    sizeBytes: 1,
+    driver: "folder" as const,
+  }));
   return { type: "service", template: templateOf({ kind, volumes }) } as WorkloadSpec;
 }
 

@@ -95,7 +95,8 @@ export const applicationVolumeIds = ({ volumes }: { readonly volumes: readonly V
 /** Only a container has more, from feature level 7 on. The records of a process's paths and of a machine's disks have room for so many. */
 export const plainVolumesMax = 8;
 
-export const hasManyVolumes = ({ volumes }: { readonly volumes: readonly unknown[] }): boolean => volumes.length > plainVolumesMax;
+export const hasManyVolumes = ({ volumes }: { readonly volumes: readonly unknown[] }): boolean =>
+  volumes.length > plainVolumesMax;
 
 /** Aether's own names in the top folder of a container's volume (docs/internals/storage/volume-filling.md). */
 export const fillingNames = {

@@ -51,7 +51,9 @@ export function planBoundVolumes(conversion: Conversion, destination: Destinatio
     conversion.note("changed", entry.place, `${path} stays the read-only copy that it is`, "to write there, add :rw; else :ro");
   const binds = candidates.filter((bind) => !copies.includes(bind));
   const byRoot = Map.groupBy(binds, (bind) => findRoot(conversion, destination, bind, binds));
-  const described = [...byRoot].flatMap(([root, own]) => (hasWriter(own) ? describeVolume(conversion, destination, root, own) : []));
+  const described = [...byRoot].flatMap(([root, own]) =>
+    hasWriter(own) ? describeVolume(conversion, destination, root, own) : [],
+  );
   const named = described
     .map((volume) => withFreeName(conversion, destination, volume, described))
     .map((volume) => withoutUselessSeed(destination, volume))
@@ -187,7 +189,8 @@ function withFreeName(conversion: Conversion, destination: Destination, volume: 
   if (destination.volumes.some((stored) => stored.name === bySource)) return { ...volume, name: bySource };
   const hasNamesake = ({ definition }: Bind): boolean =>
     itemsOf(child(definition, "volumes")).some(
-      (entry) => textAt(entry, "type") === "volume" && toName(textAt(entry, "source") ?? textAt(entry, "target") ?? "", "volume") === name,
+      (entry) =>
+        textAt(entry, "type") === "volume" && toName(textAt(entry, "source") ?? textAt(entry, "target") ?? "", "volume") === name,
     );
   if (binds.some(hasNamesake)) return { ...volume, name: bySource };
   if (!isShared || !isTaken) return volume;
@@ -197,7 +200,11 @@ function withFreeName(conversion: Conversion, destination: Destination, volume: 
 }
 
 /** Beyond a service's limit, seeded files and then seeded folders become read-only copies. A write to one fails, so nothing is lost unseen. */
-function withinVolumeLimit(conversion: Conversion, destination: Destination, volumes: readonly BoundVolume[]): readonly BoundVolume[] {
+function withinVolumeLimit(
+  conversion: Conversion,
+  destination: Destination,
+  volumes: readonly BoundVolume[],
+): readonly BoundVolume[] {
   const kept = new Set(volumes);
   const isOverLimit = ({ definition }: Bind): boolean => {
     const others = itemsOf(child(definition, "volumes")).filter((entry) => textAt(entry, "type") === "volume");

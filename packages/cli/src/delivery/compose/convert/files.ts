@@ -102,7 +102,10 @@ function readKeyStore({ computer }: Conversion, file: string): string | undefine
 /** A bound file that becomes a secret, and so stays out of every volume. */
 export const isSecretFile = (c: Conversion, file: string, path: string): boolean =>
   c.computer.inspect(file)?.isEmpty !== true &&
-  ((readKey(c, file) ?? readKeyStore(c, file)) !== undefined || listSecretFiles(c).includes(file) || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each))));
+  ((readKey(c, file) ?? readKeyStore(c, file)) !== undefined ||
+    listSecretFiles(c).includes(file) ||
+    isPersonal(c, file) ||
+    [file, path].some((each) => envName.test(basename(each))));
 
 /** A seed is read, and if it has changed uploaded, at each deployment. */
 const seedLimits = { bytes: 32 * 2 ** 20, files: 5_000 };

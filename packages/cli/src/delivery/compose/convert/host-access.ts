@@ -17,7 +17,12 @@ export function convertHostAccess(c: Conversion, take: Take, service: Node): Tab
   const mode = take("network_mode");
   const remedy = c.network?.hostNetworkRemedy;
   if (mode !== undefined && scalarText(mode) === "host" && remedy !== undefined)
-    c.note("changed", mode.place, "it has a network of its own, with only the ports that it names, and gets no broadcasts", remedy);
+    c.note(
+      "changed",
+      mode.place,
+      "it has a network of its own, with only the ports that it names, and gets no broadcasts",
+      remedy,
+    );
   const [socket, second] = itemsOf(child(service, "volumes")).filter((entry) => isEngineSocket(textAt(entry, "source") ?? ""));
   if (second !== undefined)
     c.note("refused", second.place, "a container has its engine's socket at one path", "keep one of them");

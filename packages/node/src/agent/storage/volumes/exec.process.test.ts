@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { folderDriver, volumeFolder } from "../drivers/folder.ts";
 import { emptyView } from "../../link/view.ts";
 import { TestNode } from "../../workloads/migration/testing/two-nodes.ts";
-import { execInVolume } from "./exec.ts";
+import { confined, execInVolume } from "./exec.ts";
 
 const isRoot = process.getuid?.() === 0;
 const canMount = spawnSync("unshare", ["--mount", ...(isRoot ? [] : ["--map-root-user"]), "true"]).status === 0;
@@ -43,19 +43,15 @@ it.skipIf(!canMount)("follows no link out of the volume, in either direction", a
   expect([readdirSync(outside), readdirSync(volume)]).toEqual([["key"], ["link", "new", "rows"]]);
 });
 
-it.skipIf(!canMount)("follows none with a mount(8) that ignores nosymfollow", async () => {
-  const programs = mkdtempSync(join(dataDir, "programs-"));
-  const mount = execFileSync("sh", ["-c", "command -v mount"], { encoding: "utf8" }).trim();
-  const script = `#!/bin/sh\n: >"$0.used"\nexec ${mount} -n --bind -o "$(echo "$4" | sed s/,nosymfollow//)" "$5" "$6"\n`;
-  writeFileSync(join(programs, "mount"), script, { mode: 0o755 });
-  vi.stubEnv("PATH", `${programs}:${process.env["PATH"]}`);
-  onTestFinished(() => {
-    vi.unstubAllEnvs();
-    rmSync(programs, { recursive: true });
-  });
-  expect(await copy("download", "./rows")).toEqual([0, true]);
-  expect(await copy("download", "./link/key")).toEqual([3, false]);
-  expect(readdirSync(programs)).toContain("mount.used");
+it.skipIf(!canMount)("follows none with a mount(8) that ignores nosymfollow", () => {
+  const oldMount = 'mount() { command mount -n --bind -o ro "$5" "$6"; }';
+  const namespaces = ["--mount", ...(isRoot ? [] : ["--map-root-user"])];
+  const script = ["sh", "-ec", `${oldMount}\n${confined}`, "sh", volume, "ro", "--keep-groups", ""];
+  const read = (path: string) => spawnSync("unshare", [...namespaces, ...script, "cat", path], { encoding: "utf8" });
+  symlinkSync("rows", join(volume, "inner"));
+  onTestFinished(() => rmSync(join(volume, "inner")));
+  expect(read("rows").stdout).toBe("content");
+  expect(read("inner").stdout).toBe("");
 });
 
 it.skipIf(!canMount || !isRoot)("writes as the owner of the volume", async () => {

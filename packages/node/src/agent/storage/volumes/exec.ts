@@ -20,7 +20,7 @@ const setNoSymfollow = `perl -e 'my ($path, $attributes) = ("/tmp", pack("Q4", 0
  * that every user can reach. Arguments: folder, "ro" or "rw", setpriv's options for the user,
  * further capabilities.
  */
-const confined = `mount -n --bind -o "$2,nosymfollow,nodev,nosuid,noexec" "$1" /tmp
+export const confined = `mount -n --bind -o "$2,nosymfollow,nodev,nosuid,noexec" "$1" /tmp
 follows_no_link() { grep '^[^ ]* [^ ]* [^ ]* [^ ]* /tmp ' /proc/self/mountinfo | tail -n 1 | grep -q nosymfollow; }
 follows_no_link || ${setNoSymfollow} 2>/dev/null || true
 if ! follows_no_link; then
