@@ -10,8 +10,8 @@ const modes = ["off", "enforcing"] as const;
 export async function measureNetwork({ options: { quick } }: Stage): Promise<NetworkData> {
   const missing = ["wrk", "nginx", "nft", "wg"].filter((program) => !isOnPath(program));
   if (missing.length > 0) throw new Error(`not installed: ${missing.join(", ")}`);
-  const rates = await step("rates", runInSandbox<Rates>("rates.ts", quick ? "2" : "5"));
-  const singles = quick ? 3 : 9;
+  const rates = await step("rates", runInSandbox<Rates>("rates.ts", quick ? "2" : "3"));
+  const singles = quick ? 3 : 7;
   const ofContainers = (runtime: RuntimeName, program: string) =>
     hasEngine(program)
       ? measureStarts(runtime, singles, quick ? 0 : 1).catch((error: unknown) => describeFailure(runtime, error))
