@@ -61,8 +61,8 @@ class Fleet {
     this.takeFrames();
   }
 
-  setMode(mode: string): void {
-    this.apply([ClusterConfigured.of("home", { configuration: { network: { mode } } })]);
+  setMode(mode: string, more: object = {}): void {
+    this.apply([ClusterConfigured.of("home", { configuration: { network: { mode, ...more } } })]);
   }
 
   declare(workload: string, uses?: readonly string[]): void {
@@ -180,13 +180,16 @@ describe("a view", () => {
   });
 });
 
-it("the addresses of all nodes leave the broadcast when the cluster enforces, and come back when it counts", () => {
+it("the addresses of all nodes leave the broadcast when the cluster enforces, and come back when it counts or has allow_from", () => {
   const fleet = new Fleet(2, "counting");
   fleet.connect();
-  const broadcastAfter = (mode: string): unknown => {
-    fleet.setMode(mode);
+  const broadcastAfter = (mode: string, more?: object): unknown => {
+    fleet.setMode(mode, more);
     return JSON.parse(fleet.takeFrames().get("a0")?.at(-1) ?? "");
   };
   expect(broadcastAfter("enforcing")).toMatchObject({ t: "broadcast", removed: ["agent/a0", "agent/a1"] });
   expect(broadcastAfter("counting")).toMatchObject({ things: { "agent/a1": { host: "192.0.2.7" } } });
+  fleet.setMode("enforcing");
+  const withLan = broadcastAfter("enforcing", { allow_from: ["192.0.2.0/24"] });
+  expect(withLan).toMatchObject({ things: { "agent/a1": { host: "192.0.2.7" } } });
 });

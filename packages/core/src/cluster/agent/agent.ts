@@ -10,7 +10,7 @@ import { agentBackup } from "./restore.ts";
 import { agentNodeRoutes, agentRoutes } from "./routes.ts";
 import { agents, evolveAgent } from "./state.ts";
 import { agentView, renderNodeAddresses } from "./view.ts";
-import { networkSettingsOf } from "../cluster/port-policy.ts";
+import { needsNodeAddresses } from "../cluster/port-policy.ts";
 
 export const agent = defineNoun({
   ...agents,
@@ -20,8 +20,7 @@ export const agent = defineNoun({
   controller: agentController,
   routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
-  // In an enforcing private network no port admits other nodes, and a node knows only its peers.
-  broadcast: { render: renderNodeAddresses, isWithheld: (world) => networkSettingsOf(world)?.mode === "enforcing" },
+  broadcast: { render: renderNodeAddresses, isWithheld: (world) => !needsNodeAddresses(world) },
   backup: agentBackup,
   conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow, snapshotOverflowed],
 });

@@ -6,7 +6,7 @@ import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
 import { featureLevelOf, theCluster, type ClusterRow } from "./state.ts";
-import { portPolicyInView, type PortPolicy } from "./view-key.ts";
+import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "./view-key.ts";
 
 /** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
 export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
@@ -29,6 +29,12 @@ export function networkSettingsOf(world: World): NetworkSettings | undefined {
 export function arePortsPrivate(world: World): boolean {
   const cluster = theCluster(world);
   return cluster !== undefined && portPolicyOf(cluster.row).privatePorts;
+}
+
+/** Otherwise a node knows only its peers. */
+export function needsNodeAddresses(world: World): boolean {
+  const cluster = theCluster(world);
+  return cluster === undefined || mayAdmitNodes(portPolicyOf(cluster.row));
 }
 
 /** Why the cluster cannot take these changes of `[network]`, or null. */

@@ -12,3 +12,10 @@ export interface PortPolicy {
 }
 
 export const portPolicyInView = viewKey<PortPolicy>("cluster");
+
+/**
+ * Whether a node's private ports may admit another node. What an instance sends out has its node's address, so tenants must then be kept
+ * from those ports by their own node. An enforcing private network admits no node, unless `allow_from` happens to cover it.
+ */
+export const mayAdmitNodes = ({ network, allowFrom }: PortPolicy): boolean =>
+  network?.mode !== "enforcing" || allowFrom.length > 0;

@@ -201,7 +201,7 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(await site.reached("peer", allTargets)).toEqual(allTargets);
   });
 
-  it("keep a tenant's instance with an interface from other nodes' unlisted ports while the network only counts", async () => {
+  it("keep a tenant's instance with an interface from other nodes' unlisted ports while those may admit its node", async () => {
     const network = { mode: "counting", range: "10.112.0.0/12", port: 7401, blocked: [] } as const;
     await rig.ports.close();
     // Here the second container stands in for what comes out of the router.
@@ -212,6 +212,9 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     rig.obey({ privatePorts: true, network });
     await rig.ports.check();
     const allowed = ["tcp:192.0.2.3:21000", "tcp:192.0.2.3:443"];
+    expect(await site.reached("tenantContainer", [...allowed, "tcp:192.0.2.3:22000"])).toEqual(allowed);
+    rig.obey({ privatePorts: true, allowFrom: ["192.0.2.0/24"], network: { ...network, mode: "enforcing" } });
+    await rig.ports.check();
     expect(await site.reached("tenantContainer", [...allowed, "tcp:192.0.2.3:22000"])).toEqual(allowed);
   });
 

@@ -3,7 +3,7 @@
  * be kept private does not start. See docs/internals/workloads/private-ports.md.
  */
 import { isDeepStrictEqual } from "node:util";
-import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
+import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
 import { membersInView } from "@aether/core/internal/cluster/member/view-key";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
@@ -220,8 +220,7 @@ export class PrivatePorts {
       endpointsInView.owns(thing) ? [row as EndpointRow] : [],
     );
     const own = tasks.filter((task) => task.tenant === tenant);
-    // When enforcing, the other nodes close their ports themselves.
-    const routed = this.#settings?.network?.mode === "counting" ? own.filter(hasOwnInterface) : [];
+    const routed = this.#settings !== undefined && mayAdmitNodes(this.#settings) ? own.filter(hasOwnInterface) : [];
     return {
       gid: tenantIdOf(tenant),
       subnets,
