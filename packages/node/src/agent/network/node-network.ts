@@ -2,14 +2,17 @@
  * A node's part of the private network. It keeps the router, the host's side and the tunnels equal to the plan, which follows from the view
  * and the attached tasks. Everything stays in the kernel when the agent stops, and the next agent goes on from there.
  */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { ConnectAnswer, ConnectRequest, NetworkReport } from "@aether/core/internal/network/protocol/report";
+import type { ConnectAnswer, ConnectRequest, NetworkReport, RouterReport } from "@aether/core/internal/network/protocol/report";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
+import { cgroupMount } from "../workloads/runtime/cgroups.ts";
 import { StartBurst } from "./burst.ts";
 import { tryConnection } from "./connect.ts";
 import { removeSeparation, separateContainers } from "./host/bridges.ts";
@@ -49,6 +52,7 @@ interface Attached extends Attachment {
 const attachmentsFile = "attachments.json";
 const environmentFile = "environment.json";
 const refusalsFile = "refusals.json";
+const reportFile = "report.json";
 const emptyEnvironment: HostEnvironment = { lasting: [], nodePorts: [], hostAddresses: [], publicPorts: [], resolvers: [] };
 /** The port that was opened in the firewall. */
 const portFile = "port";
@@ -73,6 +77,9 @@ export class NodeNetwork {
   #counting = { router: true, host: true };
   #fault: string | undefined;
   #storedEnvironment: string | undefined;
+  /** The router's last report, perhaps by an earlier agent. */
+  #storedReport: RouterReport | undefined;
+  #hostRules = "";
   /** The report and the plan as of the last `onChange`. */
   #announced: unknown;
   #isHostInDoubt = true;
@@ -92,6 +99,7 @@ export class NodeNetwork {
     };
     this.#firewalld = new Firewalld(dataDir, host);
     this.#refusals = new RefusalCounts(JSON.parse(this.#folder.read(refusalsFile) || "[]") as readonly CountedRefusal[]);
+    this.#storedReport = (JSON.parse(this.#folder.read(reportFile) || "null") as RouterReport | null) ?? undefined;
     this.#hostWatch = new HostWatch(host);
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
     this.#attached = new Map(stored.map((attached) => [attached.placement, attached]));
@@ -166,8 +174,12 @@ export class NodeNetwork {
   /** Undefined until the first update has ended. */
   report(): NetworkReport | undefined {
     const tunnels = this.#options.tunnels.report();
-    if (this.#applied === undefined || tunnels === undefined)
-      return this.#fault === undefined ? undefined : { state: "unavailable", why: this.#fault };
+    if (this.#applied === undefined || tunnels === undefined) {
+      if (this.#fault === undefined) return undefined;
+      if (this.#storedReport === undefined) return { state: "unavailable", why: this.#fault };
+      // The router of an earlier agent still carries traffic. Peers would remove its tunnels if the report had no keys.
+      return { ...this.#storedReport, ...tunnels, fault: this.#fault };
+    }
     return {
       state: "ready",
       ...tunnels,
@@ -186,6 +198,7 @@ export class NodeNetwork {
       try {
         await this.#apply();
         this.#fault = undefined;
+        this.#storeReport();
       } catch (error) {
         this.#fault = errorText(error).slice(0, faultCharsMax);
         this.#router.forget();
@@ -205,6 +218,13 @@ export class NodeNetwork {
     this.#options.onChange();
   }
 
+  #storeReport(): void {
+    const report = this.report();
+    if (report?.state !== "ready" || isDeepStrictEqual(report, this.#storedReport)) return;
+    this.#folder.write(reportFile, JSON.stringify(report));
+    this.#storedReport = report;
+  }
+
   /** Leaves the network running. */
   async close(): Promise<void> {
     this.#view = undefined;
@@ -217,9 +237,10 @@ export class NodeNetwork {
     const { node, tunnels } = this.#options;
     const settings = this.#view && portPolicyInView.entries(this.#view)[0]?.[1].network;
     if (this.#view === undefined || settings === undefined) return;
-    const plan = planNetwork(this.#view, settings, node, this.#attached);
+    const attachments = new Map([...this.#attached].map(([placement, attached]) => [placement, withoutLostCgroup(attached)]));
+    const plan = planNetwork(this.#view, settings, node, attachments);
     if (plan === undefined) return;
-    if (this.#applied === undefined) await this.#prepareHost(plan);
+    if (this.#applied === undefined) await this.#prepareHost(plan, this.#view);
     const environment = this.#environment();
     const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
     await this.#router.apply(plan, environment, new Set(withInterface.map(({ placement }) => placement)));
@@ -239,7 +260,12 @@ export class NodeNetwork {
     const isInDoubt = this.#isHostInDoubt;
     this.#isHostInDoubt = false;
     if (isInDoubt) await this.#forwarding.survey();
-    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment, this.#forwarding.guard));
+    const rules = renderHostRules(this.#hostTable.name, plan, environment, this.#forwarding.guard);
+    // New rules replace the table with its counts, such as those of a job that has just ended.
+    if (rules !== this.#hostRules && this.#applied !== undefined && findCounting(this.#applied).host)
+      await this.#countOnHost(this.#applied);
+    await this.#hostTable.loadRules(() => rules);
+    this.#hostRules = rules;
     await separateContainers(host, this.#folder, plan, isInDoubt);
     if (!isInDoubt) return;
     await connectHost(host, plan);
@@ -249,13 +275,14 @@ export class NodeNetwork {
   }
 
   /** A router that exists keeps running, whatever has changed around it, because its instances would lose their network. */
-  async #prepareHost(plan: NetworkPlan): Promise<void> {
+  async #prepareHost(plan: NetworkPlan, view: Pick<View, "things">): Promise<void> {
     const { settings } = plan;
     const { host, findTunnelLack } = this.#options;
     // The first update replaces the tables, with what they have counted while no agent ran.
     if (await this.#router.exists().catch(() => false)) await this.#countRefusals(plan);
     else {
-      const lack = (await findHostLack(host, settings.range)) ?? (await findTunnelLack());
+      this.#storedReport = undefined;
+      const lack = (await findHostLack(host, settings.range, view)) ?? (await findTunnelLack());
       if (lack !== null) throw new Error(lack);
     }
     this.#folder.write(portFile, String(settings.port));
@@ -286,11 +313,18 @@ export class NodeNetwork {
   async #countRefusals(plan: NetworkPlan): Promise<void> {
     const counting = this.#counting;
     this.#counting = findCounting(plan);
-    const inRouter = counting.router ? await takeRefusals(this.#router.programs, routerTable).catch(() => []) : [];
-    const onHost = counting.host ? await takeRefusals(this.#options.host, this.#hostTable.name).catch(() => []) : [];
-    for (const refusal of inRouter) this.#count(refusal, false);
-    for (const refusal of onHost) this.#count(refusal, plan.settings.mode === "counting");
-    if (inRouter.length + onHost.length > 0) this.#folder.write(refusalsFile, JSON.stringify(this.#refusals.counted));
+    if (counting.router) await this.#countIn(this.#router.programs, routerTable, false);
+    if (counting.host) await this.#countOnHost(plan);
+  }
+
+  #countOnHost({ settings }: NetworkPlan): Promise<void> {
+    return this.#countIn(this.#options.host, this.#hostTable.name, settings.mode === "counting");
+  }
+
+  async #countIn(place: Programs, table: string, wasAllowed: boolean): Promise<void> {
+    const taken = await takeRefusals(place, table).catch(() => []);
+    for (const refusal of taken) this.#count(refusal, wasAllowed);
+    if (taken.length > 0) this.#folder.write(refusalsFile, JSON.stringify(this.#refusals.counted));
   }
 
   #count({ from, to, ...rest }: KernelRefusal, wasAllowed: boolean): void {
@@ -342,6 +376,13 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   await disconnectHost(host);
   await closeIptables(host);
   await folder.clear();
+}
+
+/** nftables refuses a whole table that names a cgroup which is gone, as when its task has ended while no agent ran. */
+function withoutLostCgroup(attached: Attached): Attached {
+  const { identity, ...rest } = attached;
+  const isLost = identity !== undefined && "cgroup" in identity && !existsSync(join(cgroupMount, identity.cgroup));
+  return isLost ? rest : attached;
 }
 
 const findCounting = ({ instances }: NetworkPlan) => ({

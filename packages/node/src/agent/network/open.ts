@@ -1,5 +1,6 @@
 /** Puts the private network of a real node together, and takes it apart. */
 import type { AgentServices } from "../module-contract.ts";
+import { findAddressLack } from "./host/lack.ts";
 import type { OpenNetwork } from "./lazy-network.ts";
 import { NodeNetwork, removeNetwork } from "./node-network.ts";
 import { Programs } from "./programs.ts";
@@ -21,7 +22,7 @@ export const networkOpener =
       clock,
       host: new Programs(),
       tunnels,
-      findTunnelLack,
+      findTunnelLack: async () => findAddressLack(address) ?? findTunnelLack(),
       environment,
       onChange,
     });

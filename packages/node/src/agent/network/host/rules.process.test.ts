@@ -1,10 +1,12 @@
 /** One real router and its host in network namespaces, as the host's other programs and its neighbours meet them. */
-import { existsSync, mkdirSync, rmdirSync } from "node:fs";
+import { existsSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { NodeNetwork } from "../node-network.ts";
 import type { Attachment } from "../plan.ts";
+import type { HostEnvironment } from "../ports.ts";
 import { Programs } from "../programs.ts";
 import { canMakeSite, lanAddresses, Site } from "../testing/site.ts";
 
@@ -19,8 +21,11 @@ const instances = {
   till: { address: "10.112.1.15", groups: [groups.application(null, "shop")] },
   blog: { address: "10.112.1.16", groups: [] },
   web: { address: "10.112.1.13", groups: [groups.uses(null, "db")] },
+  nightly: { address: "10.112.1.17", groups: [] },
+  vpn: { address: "10.112.1.18", groups: [] },
+  successor: { address: "10.112.1.19", groups: [] },
 };
-const environment = { lasting: [], nodePorts: [], hostAddresses: [node], publicPorts: [], resolvers: [] };
+let environment: HostEnvironment = { lasting: [], nodePorts: [], hostAddresses: [node], publicPorts: [], resolvers: [] };
 
 const site = new Site();
 let agent: NodeNetwork;
@@ -74,7 +79,7 @@ async function addNetwork(device: string, host: string, subnet: string): Promise
 describe.skipIf(!canMakeSite)("the host of a router", () => {
   beforeAll(async () => {
     await site.open();
-    for (const name of ["db", "other"]) mkdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
+    for (const name of ["db", "other", "nightly"]) mkdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
     await site.host("n1").setNet({ "ipv4/ip_forward": 0 });
     await addNetwork("podman0", "container", "10.89.0");
     await addNetwork("eth1", "storage", "198.51.100");
@@ -98,7 +103,7 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await agent.close();
     await site.removeNetwork("n1");
     site.close();
-    for (const name of ["db", "other"]) rmdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
+    for (const name of ["db", "other", "nightly"]) rmdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
   });
 
   it("keeps its programs and other tasks from the private port of a task without an interface, at any of its addresses", async () => {
@@ -189,6 +194,86 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     expect(agent.report()).toMatchObject({
       refusals: expect.arrayContaining([expect.objectContaining({ caller: "web", callee: "other", count: 2 })]),
     });
+  });
+
+  it("counts the call of a job that ends before the next check", async () => {
+    const nodePort = { host: lanAddresses.stranger, protocol: "tcp", port: 5432, address: instances.db.address } as const;
+    environment = { ...environment, nodePorts: [nodePort] };
+    await obey("counting");
+    await attach("nightly", { identity: { cgroup: cgroupOf("nightly") } });
+    await expectCalls(asProcess("nightly"), { [`tcp:${nodePort.host}:5432`]: node });
+    await agent.detach("nightly.0.1");
+    await agent.check();
+    expect(agent.report()).toMatchObject({
+      refusals: expect.arrayContaining([expect.objectContaining({ caller: "nightly", callee: "db", wasAllowed: true })]),
+    });
+    environment = { ...environment, nodePorts: [] };
+    await obey("enforcing");
+  });
+
+  it("ends a process's connection to the relay when it may no longer use that lasting address", async () => {
+    const lasting = { host: "240.0.0.5", callers: ["other.0.1"], forwards: [], instances: [] };
+    environment = { ...environment, lasting: [lasting] };
+    await agent.update();
+    await site.host("n1").ip([`route add local ${lasting.host} dev lo`]);
+    const held = await site.hold(asProcess("other"), lasting.host, 8080);
+    environment = { ...environment, lasting: [{ ...lasting, callers: [] }] };
+    await agent.update();
+    await expect.poll(() => held.exitCode).toBe(0);
+  });
+
+  it("leads a visitor who keeps sending datagrams from one port to the successor of an instance", async () => {
+    const declaredPorts = [{ name: "main", protocol: "udp", host: 51_820 }] as const;
+    for (const name of ["vpn", "successor"] as const) {
+      await attach(name, { link: "veth", declaredPorts, ports: { main: 51_820 }, published: { main: 51_820 } });
+      await site.serve(site.instance("n1", `${name}.0.1`), [51_820]);
+      await expectCalls(site.host("stranger"), { [`udp:${node}:51820`]: lanAddresses.stranger }, "0.0.0.0:40000");
+      await expectCalls(site.host("n1"), { [`udp:${node}:51820`]: node }, "0.0.0.0:40000");
+      await agent.detach(`${name}.0.1`);
+    }
+  });
+
+  it("takes over its router though a task's cgroup has gone while no agent ran", async () => {
+    mkdirSync(`/sys/fs/cgroup/${cgroupOf("ended")}`);
+    await attach("nightly", { identity: { cgroup: cgroupOf("ended") } });
+    await agent.close();
+    rmdirSync(`/sys/fs/cgroup/${cgroupOf("ended")}`);
+    agent = site.startAgent("n1", () => environment);
+    await obey("enforcing");
+    expect(agent.report()).not.toHaveProperty("fault");
+    expect(agent.report()).toMatchObject({ state: "ready" });
+    await agent.detach("nightly.0.1");
+  });
+
+  it("keeps reporting its keys when a new agent's first update fails, since peers would else remove its tunnels", async () => {
+    await agent.close();
+    const brokenNft = join(site.folder, "nft");
+    writeFileSync(brokenNft, "#!/bin/sh\necho out of memory >&2; exit 1\n", { mode: 0o755 });
+    onTestFinished(async () => {
+      rmSync(brokenNft);
+      await agent.update();
+    });
+    agent = site.startAgent("n1", () => environment);
+    await obey("enforcing");
+    expect(agent.report()).toMatchObject({ state: "ready", keys: {}, fault: expect.stringContaining("out of memory") });
+  });
+
+  it.each([
+    ["its own address", "address add 10.115.0.9/8 dev eth0", "10.115.0.9"],
+    ["its gateway", "route add default via 10.120.0.1 dev eth0 onlink", "10.120.0.1"],
+    ["a member", "link set eth0 up", "10.121.0.1"],
+  ])("makes no router where that would cut it off from %s", async (_what, command, address) => {
+    await site.host("n2").ip(["address flush dev eth0 to 10.0.0.0/8", "route flush exact default", command]);
+    const other = site.startAgent("n2", () => environment);
+    onTestFinished(() => other.close().then(() => site.removeNetwork("n2")));
+    const network = { mode: "enforcing", range: "10.112.0.0/12", port: 7401, blocked: [] };
+    const things = {
+      "cluster/test": { privatePorts: true, allowFrom: [], network },
+      "node/m1": { address: "10.121.0.1:7400", agentAddresses: [] },
+      "network-node/n2": { blocks: ["10.112.2.0"], endpoints: [] },
+    };
+    await other.obey({ epoch: { generation: 1, index: 1 }, things });
+    expect(other.report()).toEqual({ state: "unavailable", why: expect.stringContaining(`${address} lies in the range`) });
   });
 
   const toStorage = "tcp:198.51.100.2:5432";

@@ -33,6 +33,7 @@ const fromRouter = `iifname "${hostInterface}"`;
 const destination = "ip daddr . meta l4proto . th dport";
 /** After connection tracking (-200). The translations come before those of podman and Docker (-100 and 100), since only the first counts. */
 const priorities = { identify: -160, destinations: -110, sources: 90 };
+const zoneMax = 65_535;
 
 const taskChain = ({ placement }: PlannedInstance): string => `task_${digestOf(placement)}`;
 /** A task's connections carry its private address as their mark. */
@@ -57,6 +58,10 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
       ...otherProgramRules(plan),
     ],
     input: inputRules(plan, environment),
+    withdrawn: withdrawalRules(plan, tasks, environment),
+    zones: zoneRules(plan),
+    zones_in: ["type filter hook prerouting priority raw", "meta l4proto udp jump zones"],
+    zones_out: ["type filter hook output priority raw", "meta l4proto udp jump zones"],
     forward: [...forwardRules(plan, tasks), ...nodePortRules(plan, known), ...guardForwarding(guard)],
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
@@ -211,6 +216,7 @@ function nodePortRules(plan: NetworkPlan, environment: HostEnvironment): readonl
 function inputRules({ own, settings, instances }: NetworkPlan, { publicPorts, resolvers }: HostEnvironment): readonly string[] {
   return [
     "type filter hook input priority filter",
+    `ct direction original ct original ip daddr ${lastingRange} jump withdrawn`,
     `iifname != "${hostInterface}" accept`,
     "ct direction reply accept",
     "ct status dnat accept",
@@ -223,8 +229,47 @@ function inputRules({ own, settings, instances }: NetworkPlan, { publicPorts, re
   ];
 }
 
+/** The relay calls for a task from the node's own address, so no router sees whose connection that is, or ends it after a withdrawal. */
+function withdrawalRules(
+  { settings }: NetworkPlan,
+  tasks: readonly Identified[],
+  { lasting }: HostEnvironment,
+): readonly string[] {
+  if (settings.mode !== "enforcing") return [];
+  return lasting.flatMap(({ host, callers }) =>
+    ruleWith(
+      tasks.filter(({ placement }) => !callers.includes(placement)).map(markOf),
+      (marks) => `ct original ip daddr ${host} ct mark ${marks} goto refuse`,
+    ),
+  );
+}
+
+/**
+ * The kernel keeps a translation for as long as datagrams come, so a client that sends from one port would stay with an instance that has
+ * gone. Its datagrams are therefore tracked in a zone of the present instance, where they are a new connection.
+ */
+function zoneRules(plan: NetworkPlan): readonly string[] {
+  return listWithInterface(plan).flatMap((instance) => {
+    const ports = instance.ports.flatMap(({ protocol, published, allowed }) =>
+      protocol === "udp" ? (published ?? allowed ?? []) : [],
+    );
+    const ranges = (instance.ranges ?? []).flatMap(({ protocol, first, last }) => (protocol === "udp" ? `${first}-${last}` : []));
+    const zone = 1 + (Number(markOf(instance)) % zoneMax);
+    return [...ports, ...ranges].map((port) => `udp dport ${port} ${matchThisNode(plan)} ct original zone set ${zone}`);
+  });
+}
+
+const listWithInterface = ({ instances }: NetworkPlan): readonly PlannedInstance[] =>
+  instances.filter(({ link, isHere }) => link !== "host" && isHere);
+
+/** The kernel routes nothing from a loopback address to another interface. The agent's resolver keeps its ports at its own addresses. */
+function matchThisNode({ settings }: NetworkPlan): string {
+  const spared = ["127.0.0.0/8", lastingRange, settings.range, "169.254.32.0-169.254.159.255"];
+  return `${spared.map((addresses) => `ip daddr != ${addresses}`).join(" ")} fib daddr type local`;
+}
+
 function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], environment: HostEnvironment): readonly string[] {
-  const withInterface = plan.instances.filter(({ link, isHere }) => link !== "host" && isHere);
+  const withInterface = listWithInterface(plan);
   const mapPorts = (kind: "published" | "allowed") =>
     withInterface.flatMap(({ address, ports }) =>
       ports.flatMap(({ protocol, port, [kind]: number }) =>
@@ -236,9 +281,7 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
     const elements = declared.map((nodePort) => `${nodePort.host} . ${portText(nodePort)} : ${nodePort.address}`);
     return ruleWith(elements, (map) => `ct mark ${markOf(task)} dnat ip to ${destination} map ${map}`);
   });
-  // The kernel routes nothing from a loopback address to another interface. The agent's resolver keeps its ports at its own addresses.
-  const spared = ["127.0.0.0/8", lastingRange, plan.settings.range, "169.254.32.0-169.254.159.255"];
-  const isForThisNode = `${spared.map((addresses) => `ip daddr != ${addresses}`).join(" ")} fib daddr type local`;
+  const isForThisNode = matchThisNode(plan);
   const toInstance = (map: string): string => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`;
   return [
     ...ruleWith(mapPorts("published"), toInstance),

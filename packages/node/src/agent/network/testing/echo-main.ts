@@ -1,6 +1,7 @@
 /**
  * What the hosts and instances of `site.ts` run. `serve PORT…` answers each line, over TCP and UDP, with the caller's address.
- * `call SOURCE tcp:HOST:PORT…` prints each target's outcome. `hold HOST PORT` calls again and again on one connection, until that ends.
+ * `call SOURCE tcp:HOST:PORT…` prints each target's outcome; for UDP the source may have a port.
+ * `hold HOST PORT` calls again and again on one connection, until that ends.
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -27,7 +28,8 @@ async function ask(source: string, target: string): Promise<unknown> {
     return (await once(socket, "data"))[0];
   }
   const socket = createSocket("udp4");
-  await once(socket.bind(0, source), "listening");
+  const [address, sourcePort = 0] = source.split(":");
+  await once(socket.bind(Number(sourcePort), address), "listening");
   socket.connect(Number(port), host, () => socket.send("hello"));
   return (await once(socket, "message"))[0];
 }
