@@ -40,6 +40,16 @@ describe("Traefik's labels", () => {
     expect(routes).toEqual(["a", "b"].map((name) => ({ host: `${name}.example.com`, ...shared })));
   });
 
+  it.each([
+    [[`${router}.rule=Host(\`\`)`], {}, "is no DNS name"],
+    [[`${router}.rule=PathPrefix(\`/a/../b\`)`], {}, "is no plain path"],
+    [[...site, `${router}.middlewares=m`, "traefik.http.middlewares.m.ipallowlist.sourcerange="], {}, "allowed addresses"],
+    [site, { old: { image: "old", expose: [80], "x-aether": { routes: [{ host: secure.host }] } } }, "services.old asks for"],
+    [site, { twin: { image: "twin", labels: site } }, "services.twin gets no route"],
+  ])("that no blueprint could have refuse no project: %j", (labels, others, why) => {
+    expect(importing(labels, others).told).toContain(why);
+  });
+
   it("for HTTP and HTTPS are one route", () => {
     const plain = "traefik.http.routers.plain.rule=Host(`shop.example.com`)";
     expect(importing([...site, plain]).routes).toEqual([{ host: secure.host, path: "/", tls: "acme" }]);

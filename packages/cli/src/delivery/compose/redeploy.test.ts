@@ -119,3 +119,7 @@ describe("a volume that has data", () => {
     expect(web).toMatchObject({ assets: [{ path: "/etc/app.ini" }], volumes: [{ name: "data" }] });
   });
 });
+
+it("an extra host without an address is left out", async () => {
+  expect((await deployWeb('extra_hosts: ["nas:"]', {})).web.extra_hosts).toBeUndefined();
+});

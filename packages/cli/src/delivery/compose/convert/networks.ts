@@ -1,4 +1,5 @@
 /** Which networks a service is on, and how it looks up other names. `key` is a service's name in the Compose file. */
+import { parseIp } from "@aether/core/internal/kernel/ip";
 import { defaultNetwork } from "@aether/core/internal/workloads/spec/container-networks";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, isTable, isTrue, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
@@ -109,6 +110,10 @@ function convertLookups(c: Conversion, take: Take): Table {
   if (c.network?.hasLevel7 === false) return {};
   const fixed = listFixedAddresses(c.project);
   const isUsable = (address: string, { place }: Node): boolean => {
+    if (address !== "node" && parseIp(address) == null) {
+      c.note("changed", place, `"${address}" is left out of ${place.key}`, "write an IP address");
+      return false;
+    }
     const owner = fixed.get(address);
     if (owner !== undefined)
       c.note(

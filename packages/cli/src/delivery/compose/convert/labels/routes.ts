@@ -1,4 +1,7 @@
 /** Host names in the labels of Traefik and caddy-docker-proxy become routes: docs/guides/delivery/compose.md#labels-of-traefik-and-caddy. */
+import * as Schema from "effect/Schema";
+import { routeKeys } from "@aether/core/internal/delivery/blueprint/schema";
+import { pathFault } from "@aether/core/internal/delivery/routing/path";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Project } from "../../read/project.ts";
 import {
@@ -36,6 +39,11 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     c.note("changed", place, `${service.place.key} gets no route, because none can do what ${merged.obstacle} asks`, byHand);
     return served;
   }
+  const fault = merged.routes.map((route) => findFault(c.project, service, route)).find((each) => each !== undefined);
+  if (fault !== undefined) {
+    c.note("changed", place, `${service.place.key} gets no route, because ${fault}`, byHand);
+    return served;
+  }
   const ports = [...served.ports];
   const resolved = merged.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
   const routes = resolved.map((route) => {
@@ -58,6 +66,22 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
   }
   return { ports, routes: [...(served.routes ?? []), ...routes] };
+}
+
+/** The blueprint would be refused with such a route. Docker and 0.6.0 run a project whatever its labels say. */
+function findFault(project: Project, service: Node, { host = "*", path, allow }: LabelledRoute): string | undefined {
+  if (!Schema.is(routeKeys.host.schema)(host)) return `"${host}" is no DNS name`;
+  if (!Schema.is(routeKeys.path.schema)(path) || pathFault(path) !== undefined) return `"${path}" is no plain path`;
+  if (allow !== undefined && !Schema.is(routeKeys.allow.schema)(allow)) return "its allowed addresses cannot be read";
+  const all = [...project.services.values()];
+  const rival = all.find((other, at) => {
+    const written = child(child(other, "x-aether"), "routes");
+    if (written !== undefined)
+      return itemsOf(written).some((route) => (textAt(route, "host") ?? "*") === host && (textAt(route, "path") ?? "/") === path);
+    const reading = at < all.indexOf(service) ? readLabels(project, other) : { routes: [] };
+    return "routes" in reading && reading.routes.some((route) => (route.host ?? "*") === host && route.path === path);
+  });
+  return rival && `${rival.place.key} asks for ${host}${path} too`;
 }
 
 const labelsOf = (service: Node): Labels =>
