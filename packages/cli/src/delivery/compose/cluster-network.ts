@@ -25,10 +25,10 @@ export const grantRemedy = (application: string): string =>
 /** Undefined if the application has the grant. A rename takes that along. */
 async function findHostNetworkRemedy(
   api: Api,
-  { name, tenant, renames }: Blueprint,
+  { name, renames }: Blueprint,
   { hasLevel7, isTenant }: { readonly hasLevel7: boolean; readonly isTenant: boolean },
 ): Promise<string | undefined> {
-  if (isTenant || tenant !== undefined) return "no tenant gets a node's network, so name each port that it needs in ports";
+  if (isTenant) return "no tenant gets a node's network, so name each port that it needs in ports";
   if (!hasLevel7) return `upgrade the cluster; ${grantRemedy(name)}`;
   const { grants } = await clientOf(api).hostGrants.list();
   const own = grants.filter(({ application }) => application === name || application === renames?.application);

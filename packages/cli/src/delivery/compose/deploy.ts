@@ -34,7 +34,8 @@ export function readComposeBlueprint(
   let imported = importProject(call, shell.env, choices, undefined, undefined, assumed);
   const complete = completeBlueprint(imported);
   const convertForCluster = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
-    const isTenant = ownTenant !== undefined;
+    // Also where an operator deploys for a tenant, whose containers could swap a mounted part of a volume for a link.
+    const isTenant = (complete.tenant ?? ownTenant) !== undefined;
     const network = await readClusterNetwork(api, complete, isTenant);
     const volumes = listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items, complete.renames);
     const running = await readRunning(api, complete);

@@ -120,6 +120,11 @@ describe("a volume that has data", () => {
   });
 });
 
+it("a tenant's project mounts no part of a volume, also if an operator deploys it", async () => {
+  const files = { "app.ini": "a=1", "compose.override.yaml": "x-aether: { tenant: acme }" };
+  expect((await deployWeb("volumes: [./app.ini:/app.ini]", {}, files)).web.volume_mounts).toBeUndefined();
+});
+
 it("an extra host without an address is left out", async () => {
   expect((await deployWeb('extra_hosts: ["nas:"]', {})).web.extra_hosts).toBeUndefined();
 });

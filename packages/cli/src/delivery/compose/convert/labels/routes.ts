@@ -68,11 +68,15 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
   return { ports, routes: [...(served.routes ?? []), ...routes] };
 }
 
+const isHost: (value: unknown) => boolean = Schema.is(routeKeys.host.schema);
+const isPath: (value: unknown) => boolean = Schema.is(routeKeys.path.schema);
+const areNetworks: (value: unknown) => boolean = Schema.is(routeKeys.allow.schema);
+
 /** The blueprint would be refused with such a route. Docker and 0.6.0 run a project whatever its labels say. */
 function findFault(project: Project, service: Node, { host = "*", path, allow }: LabelledRoute): string | undefined {
-  if (!Schema.is(routeKeys.host.schema)(host)) return `"${host}" is no DNS name`;
-  if (!Schema.is(routeKeys.path.schema)(path) || pathFault(path) !== undefined) return `"${path}" is no plain path`;
-  if (allow !== undefined && !Schema.is(routeKeys.allow.schema)(allow)) return "its allowed addresses cannot be read";
+  if (!isHost(host)) return `"${host}" is no DNS name`;
+  if (!isPath(path) || pathFault(path) !== undefined) return `"${path}" is no plain path`;
+  if (allow !== undefined && !areNetworks(allow)) return "its allowed addresses cannot be read";
   const all = [...project.services.values()];
   const rival = all.find((other, at) => {
     const written = child(child(other, "x-aether"), "routes");
