@@ -2,8 +2,6 @@
  * A node's part of the private network. It keeps the router, the host's side and the tunnels equal to the plan, which follows from the view
  * and the attached tasks. Everything stays in the kernel when the agent stops, and the next agent goes on from there.
  */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -12,7 +10,6 @@ import { networkAddressesInView } from "@aether/core/internal/network/protocol/v
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
-import { cgroupMount } from "../workloads/runtime/cgroups.ts";
 import { StartBurst } from "./burst.ts";
 import { tryConnection } from "./connect.ts";
 import { removeSeparation, separateContainers } from "./host/bridges.ts";
@@ -21,6 +18,7 @@ import { Firewalld } from "./host/firewalld.ts";
 import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
+import { withoutLostCgroup } from "./host/lost-cgroup.ts";
 import { renderHostRules } from "./host/rules.ts";
 import { HostWatch } from "./host/watch.ts";
 import { planNetwork, type Attachment } from "./plan.ts";
@@ -201,12 +199,17 @@ export class NodeNetwork {
         this.#storeReport();
       } catch (error) {
         this.#fault = errorText(error).slice(0, faultCharsMax);
-        this.#router.forget();
-        this.#isHostInDoubt = true;
+        this.#doubtAll();
       }
       this.#announce();
     });
     return this.#lastUpdate;
+  }
+
+  /** Makes the next update write the router and the host's side again. */
+  #doubtAll(): void {
+    this.#router.forget();
+    this.#isHostInDoubt = true;
   }
 
   /** Names, entrance and receipts all work anew at `onChange`, so it is called only if something that they read differs. */
@@ -241,6 +244,7 @@ export class NodeNetwork {
     const plan = planNetwork(this.#view, settings, node, attachments);
     if (plan === undefined) return;
     if (this.#applied === undefined) await this.#prepareHost(plan, this.#view);
+    else if (this.#applied.own.agent !== plan.own.agent) this.#doubtAll();
     const environment = this.#environment();
     const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
     await this.#router.apply(plan, environment, new Set(withInterface.map(({ placement }) => placement)));
@@ -376,13 +380,6 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   await disconnectHost(host);
   await closeIptables(host);
   await folder.clear();
-}
-
-/** nftables refuses a whole table that names a cgroup which is gone, as when its task has ended while no agent ran. */
-function withoutLostCgroup(attached: Attached): Attached {
-  const { identity, ...rest } = attached;
-  const isLost = identity !== undefined && "cgroup" in identity && !existsSync(join(cgroupMount, identity.cgroup));
-  return isLost ? rest : attached;
 }
 
 const findCounting = ({ instances }: NetworkPlan) => ({

@@ -33,6 +33,18 @@ export class Programs {
     return JSON.parse((await this.run(["ip", "-json", ...words])) || "[]") as readonly Item[];
   }
 
+  /** The IPv4 addresses of one interface, or of all. */
+  async listAddresses(device?: string): Promise<readonly string[]> {
+    const filter = device === undefined ? [] : ["dev", device];
+    const links = await this.list<{ readonly addr_info?: readonly { readonly local: string }[] }>(
+      "-4",
+      "address",
+      "show",
+      ...filter,
+    );
+    return links.flatMap(({ addr_info: addresses = [] }) => addresses.map(({ local }) => local));
+  }
+
   /** The trimmed text of a file in /proc, or "". It takes no process in the agent's own namespace. */
   async read(path: string): Promise<string> {
     const reading = this.prefix.length === 0 ? readFile(path, "utf8") : this.run(["cat", path]);

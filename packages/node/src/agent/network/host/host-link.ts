@@ -15,7 +15,7 @@ const uidMax = 4_294_967_294;
 const guardOf = (address: string, from: number, to: number): string => `from ${address} uidrange ${from}-${to} prohibit`;
 const guardsAround = (address: string, uid: number) => [guardOf(address, 1, uid - 1), guardOf(address, uid + 1, uidMax)];
 
-/** It can be repeated, and then brings back what another program has removed. */
+/** It can be repeated, and then brings back what another program has removed, and removes what is left of an earlier block. */
 export async function connectHost(host: Programs, { own, settings }: NetworkPlan): Promise<void> {
   const { unidentified } = sharedAddresses(settings.range);
   const reserved = [own.agent, own.entrance, own.direct];
@@ -25,14 +25,18 @@ export async function connectHost(host: Programs, { own, settings }: NetworkPlan
     guardOf(own.direct, 1, uidMax),
   ];
   const present = await listGuards(host);
+  const addresses = [unidentified, ...reserved];
+  const former = (await host.listAddresses(hostInterface)).filter((address) => !addresses.includes(address));
   await host.ip([
     ...guards.filter((guard) => !present.includes(guard)).map((guard) => `rule add priority ${rulePriority} ${guard}`),
     // It stays when the link goes, so that the range never follows the default route.
     `route replace unreachable ${settings.range} metric 1000 proto ${rulePriority}`,
     `link set ${hostInterface} up`,
     // An engine that masquerades its containers takes the interface's first address.
-    ...[unidentified, ...reserved].map((address) => `address replace ${address}/32 dev ${hostInterface}`),
+    ...addresses.map((address) => `address replace ${address}/32 dev ${hostInterface}`),
     `route replace ${settings.range} via ${own.tunnels[0]} dev ${hostInterface} onlink src ${unidentified}`,
+    ...former.map((address) => `address delete ${address}/32 dev ${hostInterface}`),
+    ...present.filter((guard) => !guards.includes(guard)).map((guard) => `rule delete priority ${rulePriority} ${guard}`),
   ]);
 }
 

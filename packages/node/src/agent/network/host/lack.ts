@@ -39,11 +39,10 @@ export async function findHostLack(host: Programs, range: string, view: Pick<Vie
 
 /** The whole range is routed to the router. A host that lost one of these so could not be reached to mend that. */
 async function listNeededAddresses(host: Programs, routes: readonly ListedRoute[], view: Pick<View, "things">) {
-  const links = await host.list<{ readonly addr_info?: readonly { readonly local: string }[] }>("-4", "address", "show");
   const resolverTexts = await Promise.all(resolverFiles.map((file) => host.read(file)));
   const members = membersInView.entries(view).flatMap(([, { address, agentAddresses }]) => [address, ...agentAddresses]);
   const byRole = {
-    "its address": links.flatMap(({ addr_info: addresses = [] }) => addresses.map(({ local }) => local)),
+    "its address": await host.listAddresses(),
     "its gateway": routes.flatMap(({ gateway }) => gateway ?? []),
     "its resolver": resolverTexts.flatMap((text) => nameserversIn(text).map((server) => server.host)),
     "the member at": members.flatMap((address) => parseAddress(address)?.host ?? []),

@@ -37,14 +37,14 @@ function asProcess(name: string): Programs {
   return new Programs([...joinCgroup, ...site.host("n1").prefix]);
 }
 
-function obey(mode: NetworkSettings["mode"], allowFrom: readonly string[] = []): Promise<void> {
+function obey(mode: NetworkSettings["mode"], allowFrom: readonly string[] = [], block = "10.112.1.0"): Promise<void> {
   const addresses = Object.entries(instances).map(([name, { address, groups: own }]) => [
     `network-address/${address}`,
     { placement: `${name}.0.1`, node: "n1", groups: own },
   ]);
   const things = {
     "cluster/test": { privatePorts: true, allowFrom, network: { mode, range: "10.112.0.0/12", port: 7401, blocked: [] } },
-    "network-node/n1": { blocks: ["10.112.1.0"], endpoints: [] },
+    "network-node/n1": { blocks: [block], endpoints: [] },
     ...(Object.fromEntries(addresses) as object),
   };
   return agent.obey({ epoch: { generation: 1, index: 1 }, things });
@@ -274,6 +274,14 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     };
     await other.obey({ epoch: { generation: 1, index: 1 }, things });
     expect(other.report()).toEqual({ state: "unavailable", why: expect.stringContaining(`${address} lies in the range`) });
+  });
+
+  it("keeps none of its reserved addresses when a restored cluster gives it another block, which a peer may get", async () => {
+    const listAll = (place: Programs) => place.run(["sh", "-c", "ip -4 address; ip route; ip rule"]);
+    await obey("enforcing", [], "10.112.9.0");
+    onTestFinished(() => obey("enforcing"));
+    for (const place of [site.host("n1"), site.router("n1")]) expect(await listAll(place)).not.toMatch(/10\.112\.1\.[1-5]\b/);
+    await expectCalls(site.host("n1"), { [`tcp:${instances.web.address}:5432`]: "10.112.9.4" }, "10.112.9.4");
   });
 
   const toStorage = "tcp:198.51.100.2:5432";

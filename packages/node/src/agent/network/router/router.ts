@@ -129,17 +129,29 @@ export class Router {
       const peer = `name ${uplinkInterface} mtu ${instanceMtu} netns ${this.name}`;
       await this.#host.ip([`link add ${hostInterface} mtu ${instanceMtu} type veth peer ${peer}`]);
     }
+    const ofHost = [own.agent, own.entrance, own.direct, unidentified];
     await this.programs.ip([
       "link set lo up",
       `link set ${uplinkInterface} up`,
       `address replace ${gateway}/32 dev lo`,
       ...own.tunnels.map((address) => `address replace ${address}/32 dev ${uplinkInterface}`),
-      ...[own.agent, own.entrance, own.direct, unidentified].map(
-        (address) => `route replace ${address}/32 dev ${uplinkInterface}`,
-      ),
+      ...ofHost.map((address) => `route replace ${address}/32 dev ${uplinkInterface}`),
       // What no tunnel takes must not follow the default route, where it would leave in clear.
       `route replace unreachable ${settings.range} metric 1000`,
       `route replace default via ${own.agent} dev ${uplinkInterface}`,
+    ]);
+    await this.#removeFormerAddresses(own.tunnels, ofHost);
+  }
+
+  /** After a restore the node has another block, and a peer may get the old one. */
+  async #removeFormerAddresses(own: readonly string[], ofHost: readonly string[]): Promise<void> {
+    const addresses = await this.programs.listAddresses(uplinkInterface);
+    const routes = await this.programs.list<{ readonly dst: string }>("route", "show", "dev", uplinkInterface, "scope", "link");
+    await this.programs.ip([
+      ...addresses
+        .filter((address) => !own.includes(address))
+        .map((address) => `address delete ${address}/32 dev ${uplinkInterface}`),
+      ...routes.filter(({ dst }) => !ofHost.includes(dst)).map(({ dst }) => `route delete ${dst} dev ${uplinkInterface}`),
     ]);
   }
 
