@@ -19,8 +19,8 @@ describe.skipIf(!canMakeSite)("two relay nodes, and two nodes behind NAT", { tim
     await site.open();
     relay0 = await site.add("relay0", { relaySlot: 0 });
     relay1 = await site.add("relay1", { relaySlot: 1 });
-    left = await site.add("left", { isRelayed: true }, true);
-    right = await site.add("right", { isRelayed: true }, true);
+    left = await site.add("left", { isRelayed: true }, "nat");
+    right = await site.add("right", { isRelayed: true }, "nat");
   }, 90_000);
   afterAll(() => site.close());
 
@@ -94,7 +94,7 @@ describe.skipIf(!canMakeSite)("two relay nodes, and two nodes behind NAT", { tim
   });
 
   it("a link that drops large packets is reported, and the other relay node takes over", async () => {
-    await site.run("ip link set to-relay0 mtu 1200");
+    await site.run("ip link set to-host-relay0 mtu 1200");
     await expect.poll(() => relay1.report?.brokenPaths, soon).toEqual([{ peer: "relay0", cause: "small-packets-only" }]);
     await expect.poll(() => viaOf(left, "right"), soon).toBe("relay1");
     expect(await left.ask("echoes", addressOf("right"), "large ".repeat(50_000))).toBe(true);

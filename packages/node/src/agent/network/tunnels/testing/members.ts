@@ -1,6 +1,8 @@
 /** Stands for the members: it turns the nodes' reports into plans, in which all nodes are peers. Node N has the block 10.112.N.0/26. */
 import { reservedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { groups } from "@aether/core/internal/network/policy/groups";
 import type { NetworkNodeView } from "@aether/core/internal/network/protocol/view-key";
+import type { View } from "../../../ports.ts";
 import type { NetworkPlan, TunnelReport } from "../../ports.ts";
 
 export const range = "10.112.0.0/12";
@@ -45,6 +47,21 @@ export class Members {
     const own = { ...this.addressesOf(name), name, view: this.#viewOf(name) };
     const settings = { mode: "enforcing", range, port: 7401, blocked: [] } as const;
     return { index: this.index, settings, allowFrom: [], own, peers, sets: {}, relaySets: {}, instances: [] };
+  }
+
+  /** The address of the one instance that {@link Members.buildView} gives each node. */
+  instanceOf = (name: string): string => this.#viewOf(name).blocks[0]?.replace(/0$/, "10") ?? "";
+
+  /** For real routers. Each node is an entrance, and has a routed instance. */
+  buildView(): Pick<View, "epoch" | "things"> {
+    const network = { mode: "enforcing", range, port: 7401, blocked: [] };
+    const things: Record<string, object> = { "cluster/test": { privatePorts: true, allowFrom: [], network } };
+    for (const [node, view] of this.views) {
+      const instance = { placement: `${node}.0.1`, node, groups: [groups.routed], routedPorts: ["echo"] };
+      things[`network-node/${node}`] = { ...view, isEntrance: true };
+      things[`network-address/${this.instanceOf(node)}`] = instance;
+    }
+    return { epoch: { generation: 1, index: this.index }, things };
   }
 
   #viewOf(name: string): NetworkNodeView {

@@ -1,11 +1,12 @@
 /**
- * Nodes with real tunnels on one LAN, each with a host and a bare router, and some behind a NAT of their own. All of it is in network,
+ * Nodes with real tunnels on one LAN, each with a host and a router, and some behind a NAT of their own. All of it is in network,
  * mount and PID namespaces that end with the test's process, and has no route out.
  */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
+import { extname, join } from "node:path";
 import { createInterface } from "node:readline";
+import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkNodeView } from "@aether/core/internal/network/protocol/view-key";
 import { runTool, toolEnvironment } from "../../../workloads/runtime/tool.ts";
 import type { TunnelReport } from "../../ports.ts";
@@ -50,11 +51,14 @@ export class NamespaceSite {
   readonly members = new Members();
   readonly #nodes = new Map<string, SiteNode>();
   readonly #holder: ChildProcessWithoutNullStreams;
+  readonly #routers: "bare" | "real";
 
-  constructor() {
+  /** A bare router has no rules. */
+  constructor(routers: "bare" | "real" = "bare") {
+    this.#routers = routers;
     const mounts = "mount -t tmpfs none /run && mount -t tmpfs none /sys/fs/cgroup";
     // The shell stays, because the first process of a PID namespace must collect those that have ended.
-    const script = `${mounts} && ip link add name lan up type bridge && echo && cat; exit`;
+    const script = `${mounts} && ip link add name lan up type bridge mcast_snooping 0 && echo && cat; exit`;
     this.#holder = spawn("unshare", [...isolation, "sh", "-c", script], { env });
   }
 
@@ -62,36 +66,34 @@ export class NamespaceSite {
     await once(this.#holder.stdout, "data");
   }
 
-  /** Node N is seen at 192.0.2.N. */
-  async add(name: string, roles: Partial<NetworkNodeView>, isBehindNat = false): Promise<SiteNode> {
+  /** Puts an empty network namespace of this name on the LAN. */
+  async addHost(name: string, address: string): Promise<void> {
+    const prefix = address.includes(":") ? "/64 nodad" : "/24";
+    await this.run(`ip netns add ${name}; ip link add name to-${name} up master lan type veth peer name eth0 netns ${name}
+      ip -n ${name} link set lo up; ip -n ${name} link set eth0 up; ip -n ${name} address add dev eth0 ${address}${prefix}`);
+  }
+
+  /** Node N is seen at 192.0.2.N, or with "ipv6" at 2001:db8::N alone. */
+  async add(name: string, roles: Partial<NetworkNodeView>, uplink?: "nat" | "ipv6"): Promise<SiteNode> {
     this.members.add(name, roles);
-    const seenFrom = `192.0.2.${this.#nodes.size + 1}`;
-    const { tunnels, agent, direct, entrance } = this.members.addressesOf(name);
-    const outermost = `${isBehindNat ? "nat" : "host"}-${name}`;
-    await this.run(`for kind in nat host router; do ip netns add $kind-${name}; ip -n $kind-${name} link set lo up; done
-      ip link add name to-${name} up master lan type veth peer name eth0 netns ${outermost}
-      ip -n ${outermost} link set eth0 up; ip -n ${outermost} address add ${seenFrom}/24 dev eth0
-      ${isBehindNat ? natScript(name) : ""}
-      ip -n host-${name} link add aether0 up mtu 1280 type veth peer name uplink netns router-${name}
-      ip -n router-${name} link set uplink up
-      for address in ${tunnels.join(" ")}; do ip -n router-${name} address add $address/32 dev uplink; done
-      for address in ${agent} ${direct} ${entrance}; do
-        ip -n host-${name} address add $address/32 dev aether0; ip -n router-${name} route add $address/32 dev uplink
-      done
-      ip -n host-${name} route add ${range} via ${tunnels[0]} dev aether0 onlink
-      ip -n router-${name} route add unreachable ${range} metric 1000
-      ip netns exec router-${name} sh -ec 'cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 0 | tee conf/*/rp_filter'`);
-    const main = [process.execPath, join(import.meta.dirname, "node-main.ts"), name, isBehindNat ? "192.168.0.2" : seenFrom];
-    const child = this.start(`host-${name}`, [...main, seenFrom, entrance]);
+    const number = this.#nodes.size + 1;
+    const seenFrom = uplink === "ipv6" ? `2001:db8::${number}` : `192.0.2.${number}`;
+    const addresses = this.members.addressesOf(name);
+    await this.addHost(`${uplink === "nat" ? "nat" : "host"}-${name}`, seenFrom);
+    if (uplink === "nat") await this.run(natScript(name));
+    if (this.#routers === "bare") await this.run(bareRouterScript(name, addresses));
+    // In a guest both files are bundles.
+    const main = join(import.meta.dirname, `node-main${extname(import.meta.filename)}`);
+    const words = [name, uplink === "nat" ? "192.168.0.2" : seenFrom, seenFrom, addresses.entrance, this.#routers];
+    const child = this.start(`host-${name}`, [process.execPath, main, ...words]);
     const node = new SiteNode(child, (report) => this.members.record(name, report) && this.sendViews());
     this.#nodes.set(name, node);
-    await node.ask("apply", this.members.planOf(name));
+    await this.#sendView(name, node);
     return node;
   }
 
   sendViews(): void {
-    for (const [name, node] of this.#nodes)
-      if (this.members.views.has(name)) node.ask("apply", this.members.planOf(name)).catch(() => undefined);
+    for (const [name, node] of this.#nodes) if (this.members.views.has(name)) this.#sendView(name, node).catch(() => undefined);
   }
 
   run = (script: string): Promise<string> => runTool("nsenter", [...this.#enter(), "sh", "-ec", script]);
@@ -105,14 +107,31 @@ export class NamespaceSite {
     this.#holder.kill("SIGKILL");
   }
 
+  #sendView(name: string, node: SiteNode): Promise<unknown> {
+    return this.#routers === "bare" ? node.ask("apply", this.members.planOf(name)) : node.ask("obey", this.members.buildView());
+  }
+
   #enter(): readonly string[] {
     const folder = `/proc/${this.#holder.pid}/ns`;
     return [`--net=${folder}/net`, `--mount=${folder}/mnt`, `--pid=${folder}/pid_for_children`];
   }
 }
 
+const bareRouterScript = (name: string, { tunnels, agent, direct, entrance }: ReservedAddresses): string => `
+  ip netns add router-${name}; ip -n router-${name} link set lo up
+  ip -n host-${name} link add aether0 up mtu 1280 type veth peer name uplink netns router-${name}
+  ip -n router-${name} link set uplink up
+  for address in ${tunnels.join(" ")}; do ip -n router-${name} address add $address/32 dev uplink; done
+  for address in ${agent} ${direct} ${entrance}; do
+    ip -n host-${name} address add $address/32 dev aether0; ip -n router-${name} route add $address/32 dev uplink
+  done
+  ip -n host-${name} route add ${range} via ${tunnels[0]} dev aether0 onlink
+  ip -n router-${name} route add unreachable ${range} metric 1000
+  ip netns exec router-${name} sh -ec 'cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 0 | tee conf/*/rp_filter'`;
+
 /** Its ports are random, so that two nodes behind such NATs cannot meet. */
 const natScript = (name: string): string => `
+  ip netns add host-${name}; ip -n host-${name} link set lo up
   ip -n nat-${name} link add inside up type veth peer name eth0 netns host-${name}
   ip -n nat-${name} address add 192.168.0.1/24 dev inside
   ip -n host-${name} link set eth0 up; ip -n host-${name} address add 192.168.0.2/24 dev eth0
