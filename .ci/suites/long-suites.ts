@@ -46,6 +46,28 @@ export const longSuites: readonly Suite[] = [
     covers: ["packages/cli/src/delivery/compose", "packages/node/src/agent/workloads/runtime/container"],
   },
   {
+    name: "network-hosts",
+    about: "the private network beside firewalld, and with the kernel's WireGuard, podman and Docker in an emulated Debian",
+    cost: "core",
+    image: "guest",
+    process: ["host/firewalls", "tunnels/kernel", "tasks/containers"].map(
+      (file) => `packages/node/src/agent/network/${file}.process.test.ts`,
+    ),
+    covers: ["packages/node/src/agent/network", "packages/node/src/agent/workloads/runtime/container"],
+  },
+  {
+    name: "network-machines",
+    about: "a machine on the private network keeps its address and its connections through live migrations",
+    cost: "core",
+    process: ["packages/cli/src/network/private/machines.process.test.ts"],
+    covers: [
+      ...domains("network"),
+      ...["workloads/migration", "workloads/runtime/vm"].map((at) => `packages/node/src/agent/${at}`),
+      "packages/core/src/maintenance/migration",
+      "fixtures/workloads/vm-image",
+    ],
+  },
+  {
     name: "openzfs",
     about: "disk drivers on real OpenZFS, LVM and NFS",
     cost: "core",

@@ -12,36 +12,32 @@ const startPodmanApi = `mkdir -p /run/podman /sys/fs/cgroup/podman-api
   setsid sh -c 'echo 0 >/sys/fs/cgroup/podman-api/cgroup.procs; exec podman system service --time=0' >/dev/null 2>&1 &
   until [ -S /run/podman/podman.sock ]; do kill -0 $!; sleep 1; done`;
 
-describe.skipIf(guestObstacle() !== null || process.env["AETHER_TESTS"] === "short")(
-  "in a Debian guest",
-  { timeout: 660_000 },
-  () => {
-    let folder: string;
-    let guest: Guest;
+describe.skipIf(guestObstacle() !== null)("in a Debian guest", { timeout: 660_000 }, () => {
+  let folder: string;
+  let guest: Guest;
 
-    beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
-      buildExampleImage(join(folder, "image.tar"));
-      guest = await bootDockerGuest({ folder, programs: [join(import.meta.dirname, "testing/stories.ts")] });
-    }, 900_000);
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
+    buildExampleImage(join(folder, "image.tar"));
+    guest = await bootDockerGuest({ folder, programs: [join(import.meta.dirname, "testing/stories.ts")] });
+  }, 900_000);
 
-    afterAll(async () => {
-      await guest?.close();
-      rmSync(folder, { recursive: true });
-    });
+  afterAll(async () => {
+    await guest?.close();
+    rmSync(folder, { recursive: true });
+  });
 
-    let dockerd: Promise<void> | undefined;
-    const needDockerd = (): Promise<void> => (dockerd ??= startDockerd(guest));
+  let dockerd: Promise<void> | undefined;
+  const needDockerd = (): Promise<void> => (dockerd ??= startDockerd(guest));
 
-    it.each(["podman", "docker"])("%s: a container with host access reaches its engine and its application", async (engine) => {
-      if (engine === "docker") await needDockerd();
-      else await guest.run(startPodmanApi);
-      await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs hostAccess /var/tmp/${engine}-host`);
-    });
+  it.each(["podman", "docker"])("%s: a container with host access reaches its engine and its application", async (engine) => {
+    if (engine === "docker") await needDockerd();
+    else await guest.run(startPodmanApi);
+    await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs hostAccess /var/tmp/${engine}-host`);
+  });
 
-    it.each(["podman", "docker"])("%s: a running container is adopted, and reaches one with an interface", async (engine) => {
-      if (engine === "docker") await needDockerd();
-      await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs containers /var/tmp/${engine}`);
-    });
-  },
-);
+  it.each(["podman", "docker"])("%s: a running container is adopted, and reaches one with an interface", async (engine) => {
+    if (engine === "docker") await needDockerd();
+    await guest.run(`AETHER_CONTAINER_ENGINE=${engine} node stories.mjs containers /var/tmp/${engine}`);
+  });
+});
