@@ -134,7 +134,7 @@ it.skipIf(!hasRegistry())(
 
     await deploy("old", "--detach");
     const template = async () => {
-      const { code, stdout } = await operator.run("workload", "show", "pages-r1", "-o", "json");
+      const { code, stdout } = await operator.run("workload", "show", "pages", "-o", "json");
       return code === 0 ? (JSON.parse(stdout) as WorkloadShown).spec.template : undefined;
     };
     await expect.poll(template, { timeout: 30_000, interval: 1_000 }).toMatchObject({
