@@ -4,6 +4,7 @@
  */
 import { basename } from "node:path";
 import { admissionsOf } from "@aether/core/internal/network/policy/groups";
+import { isInSubnet, parseIp, parseSubnet } from "@aether/core/internal/kernel/ip";
 import type { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { failureMessage } from "../../workloads/runtime/tool.ts";
 import type { NetworkPlan, PlannedInstance } from "../ports.ts";
@@ -34,8 +35,9 @@ export async function separateContainers(
   plan: NetworkPlan,
   isInDoubt: boolean,
 ): Promise<void> {
-  const chain = renderSeparation(plan);
-  if (chain === "") return removeSeparation(host, folder);
+  const addresses = listContainerAddresses(plan.instances);
+  if (plan.settings.mode !== "enforcing" || addresses.length < 2) return removeSeparation(host, folder);
+  const chain = [renderSeparation(plan, addresses), ...renderIpv6Separation(await listBridgePorts(host, addresses))].join("\n");
   if (chain === folder.read(chainFile) && !isInDoubt) return;
   folder.write(chainFile, chain);
   await host.run(["nft", "--file", "-"], `${deletionOf(folder)}\ntable ${tableOf(folder)} {\n${chain}\n}\n`);
@@ -49,9 +51,7 @@ export async function removeSeparation(host: Programs, folder: ProxyFolder): Pro
 }
 
 /** A bridge tracks no connections. Of TCP only the first packet is dropped, so connections that were open before go on. */
-function renderSeparation(plan: NetworkPlan): string {
-  const all = listContainerAddresses(plan.instances);
-  if (plan.settings.mode !== "enforcing" || all.length < 2) return "";
+function renderSeparation(plan: NetworkPlan, all: readonly string[]): string {
   const among = (addresses: readonly string[]): string => `ip saddr ${elementsOf(addresses)} ip daddr ${elementsOf(addresses)}`;
   return renderChain("prerouting", [
     // This is before br_netfilter translates a published port to its container.
@@ -60,6 +60,28 @@ function renderSeparation(plan: NetworkPlan): string {
     `${among(all)} tcp flags syn / syn,ack drop`,
     `${among(all)} meta l4proto udp drop`,
   ]);
+}
+
+/** The kernel gives each container a link-local address that no plan knows, so IPv6 is told apart by the bridge's ports. */
+function renderIpv6Separation(ports: readonly string[]): readonly string[] {
+  if (ports.length === 0) return [];
+  const names = elementsOf(ports.map((name) => `"${name}"`));
+  const among = `iifname ${names} oifname ${names} meta protocol ip6`;
+  const rules = [`${among} tcp flags syn / syn,ack drop`, `${among} meta l4proto udp drop`];
+  return [renderChain("forward", ["type filter hook forward priority filter", ...rules])];
+}
+
+/** The veths of the bridges that have these addresses. A host's other bridges, such as that of bridged machines, keep their IPv6. */
+async function listBridgePorts(host: Programs, addresses: readonly string[]): Promise<readonly string[]> {
+  const [routes, veths] = await Promise.all([
+    host.list<{ readonly dst: string; readonly dev?: string }>("-4", "route", "show", "scope", "link"),
+    host.list<{ readonly ifname?: string; readonly master?: string }>("link", "show", "type", "veth"),
+  ]);
+  const bridges = routes.flatMap(({ dst, dev }) => {
+    const subnet = parseSubnet(dst);
+    return subnet !== null && addresses.some((address) => isInSubnet(parseIp(address), subnet)) ? (dev ?? []) : [];
+  });
+  return veths.flatMap(({ ifname = "", master = "" }) => (bridges.includes(master) && /^[\w.-]+$/.test(ifname) ? ifname : []));
 }
 
 const tableOf = (folder: ProxyFolder): string => `bridge ${basename(folder.path)}-network`;

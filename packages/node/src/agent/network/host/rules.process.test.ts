@@ -169,16 +169,23 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
         const namespace = `${name}${isFiltered}`;
         const link = `link add name ${namespace} up master ${bridge} type veth peer name eth0 netns ${namespace}`;
         await site.host("n1").ip([`netns add ${namespace}`, link]);
-        await inside(name).ip(["link set eth0 up", `address add ${subnet}.${index + 2}/24 dev eth0`]);
+        await inside(name).ip([
+          "link set eth0 addrgenmode none",
+          "link set eth0 up",
+          `address add ${subnet}.${index + 2}/24 dev eth0`,
+          `address add fe80::${index + 2}/64 dev eth0 nodad`,
+        ]);
         await attach(name, { identity: { source: `${subnet}.${index + 2}` } });
       }
-      await site.serve(inside("cart"), [5432]);
+      await site.serve(inside("cart"), [5432, "6:5433"]);
+      const expectOverIpv6 = (seen: unknown) =>
+        expectCalls(inside("blog"), { "tcp:fe80::2%eth0:5433": seen, "udp:fe80::2%eth0:5433": seen });
       const targets = [`tcp:${subnet}.2:5432`, `udp:${subnet}.2:5432`];
       const expectSeen = (name: string, seen: string) =>
         expectCalls(inside(name), Object.fromEntries(targets.map((to) => [to, seen])));
-      await Promise.all([expectSeen("till", `${subnet}.3`), expectSeen("blog", "silent")]);
+      await Promise.all([expectSeen("till", `${subnet}.3`), expectSeen("blog", "silent"), expectOverIpv6("silent")]);
       await obey("counting");
-      await expectSeen("blog", `${subnet}.4`);
+      await Promise.all([expectSeen("blog", `${subnet}.4`), expectOverIpv6(expect.stringContaining("fe80::4"))]);
       await obey("enforcing");
     },
   );

@@ -5,30 +5,34 @@
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
+import { connect, createServer, isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const waitMs = 1_500;
 const [verb, ...words] = process.argv.slice(2);
 
-async function serve(port: number): Promise<void> {
+/** A port with a 6 in front, as in "6:80", is served over IPv6. */
+async function serve(word: string): Promise<void> {
+  const isVersion6 = word.startsWith("6:");
+  const port = Number(word.replace("6:", ""));
   const server = createServer((socket) => {
     socket.on("error", () => undefined).on("data", () => socket.write(socket.remoteAddress ?? ""));
   });
-  const socket = createSocket("udp4");
+  const socket = createSocket(isVersion6 ? "udp6" : "udp4");
   socket.on("message", (_message, from) => socket.send(from.address, from.port, from.address));
-  await Promise.all([once(server.listen(port, "0.0.0.0"), "listening"), once(socket.bind(port), "listening")]);
+  await Promise.all([once(server.listen(port, isVersion6 ? "::" : "0.0.0.0"), "listening"), once(socket.bind(port), "listening")]);
 }
 
 async function ask(source: string, target: string): Promise<unknown> {
-  const [protocol, host = "", port] = target.split(":");
+  const [, protocol, host = "", port] = /^(\w+):(.*):(\d+)$/.exec(target) ?? [];
+  const isVersion6 = isIPv6(host);
   if (protocol === "tcp") {
-    const socket = connect({ host, port: Number(port), localAddress: source });
+    const socket = connect({ host, port: Number(port), localAddress: isVersion6 ? "::" : source });
     socket.write("hello");
     return (await once(socket, "data"))[0];
   }
-  const socket = createSocket("udp4");
-  const [address, sourcePort = 0] = source.split(":");
+  const socket = createSocket(isVersion6 ? "udp6" : "udp4");
+  const [address, sourcePort = 0] = isVersion6 ? ["::"] : source.split(":");
   await once(socket.bind(Number(sourcePort), address), "listening");
   socket.connect(Number(port), host, () => socket.send("hello"));
   return (await once(socket, "message"))[0];
@@ -43,7 +47,7 @@ function call(source: string, target: string): Promise<string> {
 }
 
 if (verb === "serve") {
-  await Promise.all(words.map(Number).map(serve));
+  await Promise.all(words.map(serve));
   process.stdout.write("listening\n");
   await once(process.stdin.resume(), "end");
 } else if (verb === "hold") {
