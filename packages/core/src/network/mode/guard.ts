@@ -6,8 +6,9 @@ import { agents } from "../../cluster/agent/state.ts";
 import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { keepPrivatePorts, networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
+import { keepPrivatePorts, networkDefaults, networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
 import { services } from "../../delivery/application/state.ts";
+import { OpenEntrance } from "../../delivery/ingress/commands.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { SetRouting } from "../../delivery/routing/commands.ts";
 import type { Routing } from "../../delivery/routing/spec.ts";
@@ -28,9 +29,32 @@ export const withNetworkGuard = (noun: Noun): Noun => ({
   ...noun,
   commands: noun.commands.map((type) => {
     if (type.type === ConfigureCluster.type) return guarded(type);
+    if (type.type === OpenEntrance.type) return guardedEntrance(type);
     return type.type === SetRouting.type ? guardedRouting(type) : type;
   }),
 });
+
+/** An open entrance may still change its settings. */
+const guardedEntrance = (type: CommandType): CommandType => ({
+  ...type,
+  decide: (world, command, context) => {
+    const decision = type.decide(world, command, context);
+    if ("rejected" in decision || networkSettingsOf(world)?.mode !== "enforcing") return decision;
+    const node = command.id;
+    const lack = world.get(entrances, node)?.row.closing === false ? undefined : findRouterLack(world, node);
+    if (lack === undefined) return decision;
+    const message = `an entrance on ${node} would reach no instance, because that node is not in the private network: ${lack}`;
+    return reject("conflict", message, "mend that, or choose another node: aether network");
+  },
+});
+
+/** Undefined also before the node's first report, since a new member opens its entrance at once. */
+function findRouterLack(world: World, node: string): string | undefined {
+  const report = world.get(networkNodes, node)?.row.report?.state;
+  if (report?.state === "unavailable") return report.why;
+  const agent = world.get(agents, node)?.row.report?.state;
+  return agent !== undefined && agent.level < networkFeatureLevel ? `its agent has version ${agent.version}` : undefined;
+}
 
 const guardedRouting = (type: CommandType): CommandType => ({
   ...type,

@@ -1,6 +1,7 @@
 /** What can be wrong with the private network. None holds while it is off. */
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import { blockCount } from "../addressing/blocks.ts";
 import { networkNodes, routerOf, type NetworkNodeRow } from "../node/state.ts";
@@ -38,12 +39,17 @@ const unavailable: Condition<NetworkNodeRow> = {
   severity: "warning",
   forMs: 60_000,
   recheckMs: 10_000,
-  // Needs no wake-up for `cluster`: turning the network off only ends the alert, which its next recheck finds.
+  // Needs no wake-up for `cluster`, `entrance`: they only end the alert or change its severity, which its next recheck finds.
   check: (row, node, world) => {
-    if (networkSettingsOf(world) === undefined) return null;
+    const mode = networkSettingsOf(world)?.mode;
+    if (mode === undefined) return null;
     const report = row.report?.state;
     const finding = { next: statusOf(node), needsPerson: true };
-    if (report?.state === "unavailable") return { ...finding, summary: `${node} is not in the private network: ${report.why}` };
+    if (report?.state === "unavailable") {
+      const lack = `${node} is not in the private network`;
+      if (mode !== "enforcing" || world.get(entrances, node) === undefined) return { ...finding, summary: `${lack}: ${report.why}` };
+      return { ...finding, severity: "critical", summary: `${lack}, so its entrance reaches no instance: ${report.why}` };
+    }
     const fault = routerOf(row)?.fault;
     return fault === undefined ? null : { ...finding, summary: `${node} cannot change its private network: ${fault}` };
   },
