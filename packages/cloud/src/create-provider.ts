@@ -39,6 +39,8 @@ export interface ProviderOptions {
   readonly seams: CloudSeams;
   /** How many machines are to be made, for preflight's quotas; one when absent. */
   readonly count?: number;
+  /** The private network's range, for preflight. */
+  readonly range?: string | undefined;
   /** The cluster's CA, if the cluster secret is at hand. It signs certificates for vendors that issue none. */
   readonly issuer?: CertificateIssuer;
 }
@@ -76,10 +78,10 @@ function pacedClock(pace: number): Clock {
 
 /** Nothing is sent until an effect runs. Throws a CloudFailure: Auth without credentials, Invalid for an endpoint that cannot be. */
 export function createProvider(options: ProviderOptions): CloudProvider {
-  const { settings, count = 1 } = options;
+  const { settings, count = 1, range } = options;
   const [zone = settings.region] = zonesOf(settings);
   const machine = buildMachineSpec(settings, { zone, size: settings.instanceType });
-  return factories[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort });
+  return factories[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort, range });
 }
 
 /** Makes one vendor's provider. `request` describes the machines that its preflight checks. */

@@ -95,9 +95,9 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
       }),
     preflight: asEffect((signal) => {
       const machines = options.machines ?? zones.map((zone) => ({ ...options.machine, zone }));
-      const { count = 1, nodePort = 7400 } = options;
+      const { count = 1, nodePort = 7400, range } = options;
       const catalog = makeCatalogApi({ ...session, ...sized });
-      return preflight({ api: catalog, session, region, machines, count, nodePort, now: clock.now }, signal);
+      return preflight({ api: catalog, session, region, machines, count, nodePort, range, now: clock.now }, signal);
     }),
   };
 }

@@ -24,6 +24,8 @@ export interface Subnet {
   readonly vpc: string;
   readonly zone: string;
   readonly freeAddresses: number;
+  /** "" for one without IPv4. */
+  readonly prefix: string;
 }
 
 export interface SecurityGroup {
@@ -134,7 +136,7 @@ function parseSubnet(item: XmlNode): Subnet {
   const zone = item.textOf("availabilityZone");
   const vpc = item.textOf("vpcId");
   if (id === "" || zone === "") throw protocol("DescribeSubnets", "a subnet without id or zone");
-  return { id, zone, vpc, freeAddresses: Number(item.textOf("availableIpAddressCount")) };
+  return { id, zone, vpc, prefix: item.textOf("cidrBlock"), freeAddresses: Number(item.textOf("availableIpAddressCount")) };
 }
 
 /** The fields that can name a route's target. Only one of them is set. */

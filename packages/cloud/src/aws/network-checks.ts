@@ -2,13 +2,18 @@
 import { failedAs } from "../contract/failure.ts";
 import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
+import { checkRange, subnetUses } from "../contract/range-check.ts";
 import type { Catalogue, SecurityGroup, Subnet } from "./catalogue.ts";
 
 export interface Wanted {
   readonly machines: readonly PreflightMachine[];
   readonly count: number;
   readonly nodePort: number;
+  readonly range?: string | undefined;
 }
+
+/** Every default VPC has it. */
+const defaultVpcPrefix = "172.31.0.0/16";
 
 export async function networkChecks(
   catalogue: Catalogue,
@@ -24,7 +29,8 @@ export async function networkChecks(
     routeChecks(catalogue, wanted, ids, vpc, signal),
     asked("the security group", () => groupChecks(catalogue, wanted, vpc, signal)),
   ]);
-  return [...networks, ...routes, ...groups];
+  const prefixes = ids.length === 0 ? [defaultVpcPrefix] : subnets.map(({ prefix }) => prefix);
+  return [...networks, ...checkRange(wanted.range, subnetUses(prefixes)), ...routes, ...groups];
 }
 
 /** For machines that name no subnet. */

@@ -36,6 +36,12 @@ describe("preflight on AWS", () => {
   const told = async (machines: readonly Partial<PreflightMachine>[], more?: object) =>
     (await troubles(machines, more)).map(({ check, verdict, detail }) => `${check} ${verdict}: ${detail}`);
 
+  it("refuses a subnet in the private network's range, and names a free range", async () => {
+    const clashes = async (range: string) => (await checksOf([{}], { range })).filter(({ check }) => check === "range");
+    expect(await clashes("10.112.0.0/12")).toEqual([]);
+    expect(await clashes("10.0.0.0/12")).toMatchObject([{ ok: false, hint: expect.stringContaining('range = "10.64.0.0/12"') }]);
+  });
+
   it("says who calls, whether the clocks agree, and what each zone has", async () => {
     const checks = await checksOf([{}, second]);
     expect(checks.map(({ check, ok, detail }) => `${check} ${ok}: ${detail}`)).toEqual([

@@ -30,11 +30,11 @@ export async function preflight(
   region: string,
   machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<PreflightMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400, range }: Partial<PreflightRequest<PreflightMachine>> = {},
 ): Promise<readonly PreflightCheck[]> {
   const { ec2, images, sts, clock, account } = parts;
   const catalogue = makeCatalogue(ec2.client);
-  const wanted = { region, machines, count, nodePort };
+  const wanted = { region, machines, count, nodePort, range };
   const accepted = "the credentials are accepted";
   const caller = await sts.caller(signal).catch(authAsText);
   if (typeof caller === "string") return [refused(accepted, caller, "`aws sts get-caller-identity` asks the same")];

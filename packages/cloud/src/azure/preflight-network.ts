@@ -6,6 +6,7 @@ import { asked, seen, type Asked } from "../contract/asked.ts";
 import { nearestNames } from "../contract/nearest-offer.ts";
 import { distinct, isWithin, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
+import { checkRange, subnetUses } from "../contract/range-check.ts";
 import { resourceId, subnetId } from "./create-body.ts";
 import { assign, isPermitted, nameOf, readerHint, type Place } from "./preflight-parts.ts";
 import type { SecurityGroup, SecurityRule, Subnet } from "./shapes.ts";
@@ -22,8 +23,10 @@ export async function networkChecks(place: Place, signal: AbortSignal): Promise<
     Promise.all(subnets.map((id) => fetchSubnet(place, id, signal))),
   ]);
   const existingSubnets = found.flatMap((one) => ("check" in one ? [] : [one]));
+  const prefixes = existingSubnets.flatMap(({ properties }) => [properties?.addressPrefix, ...(properties?.addressPrefixes ?? [])]);
   return [
     ...found.flatMap((one) => ("check" in one ? [one] : [])),
+    ...checkRange(options.range, subnetUses(prefixes)),
     ...(await Promise.all(existingSubnets.map((subnet) => joinCheck(place, "the subnet", subnet.id, signal)))),
     ...(await Promise.all(configuredGroups.map(({ id, group }) => groupCheck(place, id, group, signal)))),
     ...(await Promise.all(existingSubnets.map((subnet) => portCheck(place, subnet, configuredGroups, signal)))).flat(),

@@ -43,6 +43,12 @@ describe("Azure's preflight", () => {
       .filter((check) => verdictOf(check) !== "ok")
       .map(({ check, ok, detail, hint = "" }) => `${ok ? "warned" : "NO"} ${check}: ${detail} → ${hint}`);
 
+  it("refuses a subnet in the private network's range, and names a free range", async () => {
+    const clashes = async (range: string) => (await checksOf({}, { range })).filter(({ check }) => check === "range");
+    expect(await clashes("10.112.0.0/12")).toEqual([]);
+    expect(await clashes("10.0.0.0/12")).toMatchObject([{ ok: false, hint: expect.stringContaining('range = "10.64.0.0/12"') }]);
+  });
+
   it("has nothing to say against the documented cluster, and names each thing that it has looked at", async () => {
     const checks = await checksOf({
       sizes: ["Standard_B2s_v2", "Standard_D2s_v5"],

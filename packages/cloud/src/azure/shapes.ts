@@ -127,6 +127,8 @@ const SubnetShape = Schema.Struct({
       natGateway: optional(Ref),
       routeTable: optional(Ref),
       networkSecurityGroup: optional(Ref),
+      addressPrefix: optional(Schema.String),
+      addressPrefixes: optional(Schema.Array(Schema.String)),
       /** False for a private subnet, which new ones are. */
       defaultOutboundAccess: optional(Schema.Boolean),
     }),

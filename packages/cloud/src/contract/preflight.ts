@@ -17,6 +17,8 @@ export interface PreflightRequest<Machine> {
   readonly count?: number;
   /** The port of the nodes, which firewalls must let through. 7400 when absent. */
   readonly nodePort?: number;
+  /** The private network's range, which no subnet of the machines may overlap. Absent while that network is off. */
+  readonly range?: string | undefined;
 }
 
 export const passed = (check: string, detail: string): PreflightCheck => ({ check, ok: true, verdict: "ok", detail });

@@ -5,6 +5,7 @@
 import { nearestNames } from "../contract/nearest-offer.ts";
 import { distinct, isWithin, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
+import { checkRange, subnetUses } from "../contract/range-check.ts";
 import { asked, seen } from "../contract/asked.ts";
 import { memberOf, roleHint, type Place } from "./preflight-parts.ts";
 import { lastPart, type Firewall, type Subnet } from "./shapes.ts";
@@ -36,7 +37,8 @@ async function checkNetwork(place: Place, given: string, signal: AbortSignal): P
   if (subnet.kind === "absent") return [await refuseWithHint(place, found, `there is no subnet ${name} in ${region}`, signal)];
   if (subnet.kind === "unasked") return [warned(check, `${name} may not be read: ${subnet.message}`, roleHint)];
   const use = await useCheck(place, found, signal);
-  return use.ok ? [use, ...(await wayChecks(place, subnet.value, signal))] : [use];
+  const clash = checkRange(place.range, subnetUses([subnet.value.ipCidrRange]));
+  return use.ok ? [use, ...clash, ...(await wayChecks(place, subnet.value, signal))] : [use];
 }
 
 export const belowRegion = (given: string, region: string): string =>

@@ -17,6 +17,7 @@ export interface PreflightParts {
   /** How many are to be made. */
   readonly count: number;
   readonly nodePort: number;
+  readonly range?: string | undefined;
   readonly now: () => number;
 }
 

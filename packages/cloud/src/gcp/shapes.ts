@@ -91,7 +91,7 @@ export const NetworkShape = Schema.Struct({
   subnetworks: list(Text),
 });
 export type Network = typeof NetworkShape.Type;
-export const SubnetShape = Schema.Struct({ name: Text, network: Text, selfLink: Text });
+export const SubnetShape = Schema.Struct({ name: Text, network: Text, selfLink: Text, ipCidrRange: Optional });
 export type Subnet = typeof SubnetShape.Type;
 export const FirewallShape = Schema.Struct({
   name: Text,

@@ -35,7 +35,7 @@ const ImageShape = Schema.Struct({
 export type Image = typeof ImageShape.Type;
 
 const NetworkShape = Schema.Struct({
-  subnets: Schema.Array(Schema.Struct({ network_zone: Schema.String })),
+  subnets: Schema.Array(Schema.Struct({ network_zone: Schema.String, ip_range: Schema.optional(Schema.String) })),
   routes: Schema.Array(Schema.Struct({ destination: Schema.String })),
 });
 export type Network = typeof NetworkShape.Type;

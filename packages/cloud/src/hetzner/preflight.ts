@@ -13,7 +13,7 @@ export async function preflight(
   region: string,
   machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<PreflightMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400, range }: Partial<PreflightRequest<PreflightMachine>> = {},
   now: () => number = Date.now,
 ): Promise<readonly PreflightCheck[]> {
   const catalogue = makeCatalogue(api.client);
@@ -26,7 +26,7 @@ export async function preflight(
   const [types, create, project] = await Promise.all([
     catalogue.serverTypes(signal),
     permitted(() => api.probeCreate(signal)),
-    projectChecks({ catalogue, locations, machines: placed, count, nodePort }, signal),
+    projectChecks({ catalogue, locations, machines: placed, count, nodePort, range }, signal),
   ]);
   return [
     passed(accepted, "it may read"),

@@ -2,6 +2,7 @@
 import { failedAs } from "../contract/failure.ts";
 import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
+import { checkRange, subnetUses } from "../contract/range-check.ts";
 import type { Catalogue, Firewall, Location } from "./catalogue.ts";
 
 export interface Project {
@@ -11,6 +12,7 @@ export interface Project {
   /** How many servers are to be made. */
   readonly count: number;
   readonly nodePort: number;
+  readonly range?: string | undefined;
 }
 
 export async function projectChecks(project: Project, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
@@ -27,7 +29,7 @@ export async function projectChecks(project: Project, signal: AbortSignal): Prom
 const defaultRoute = "0.0.0.0/0";
 
 async function networkCheck(
-  { catalogue, locations, machines }: Project,
+  { catalogue, locations, machines, range }: Project,
   id: string,
   signal: AbortSignal,
 ): Promise<PreflightCheck> {
@@ -44,6 +46,8 @@ async function networkCheck(
     const command = `hcloud network add-subnet ${id} --type cloud --network-zone ${uncovered.network_zone} --ip-range RANGE`;
     return refused(check, detail, command);
   }
+  const [clash] = checkRange(range, subnetUses(network.subnets.map((subnet) => subnet.ip_range)));
+  if (clash !== undefined) return clash;
   const lacksPublicIp = machines.some(({ publicIp }) => publicIp === false);
   if (lacksPublicIp && !network.routes.some(({ destination }) => destination === defaultRoute)) {
     const detail = `${id} has no route to the internet, and the servers get no public address: they cannot fetch the bundle`;

@@ -7,6 +7,7 @@ import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { CloudFailure } from "../contract/failure.ts";
 import { passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
+import { checkAddresses } from "./address-checks.ts";
 import { gatherFacts, type HostFacts } from "./facts.ts";
 import { asAnswer, remedies } from "./failure.ts";
 import type { HostInstances } from "./instances.ts";
@@ -34,6 +35,8 @@ export const hostCheckNames: readonly string[] = [
   "port",
   "peers",
   "tunnel port",
+  "range",
+  "ipv4",
 ];
 
 export interface HostCheck extends PreflightCheck {
@@ -44,6 +47,8 @@ export interface HostCheck extends PreflightCheck {
 export interface WorkloadNeeds {
   /** The private network's UDP port; absent while the network is off. */
   readonly tunnelPort: number | undefined;
+  /** Its range; absent then too. */
+  readonly range?: string | undefined;
 }
 
 interface Examined {
@@ -86,7 +91,11 @@ export async function checkHosts(
     const checks = (await Promise.all(checksByHost)).flat();
     if (needs === undefined) return checks;
     const engines = members.length === 0 ? checkContainerEngines(examined) : [];
-    return [...checks, ...(await checkTunnels(instances, examined, running, needs)), ...engines];
+    const { range } = needs;
+    const { inventory } = instances.options.settings;
+    const addressed = examined.map(({ host, facts }) => ({ host, addresses: facts?.addresses }));
+    const clashes = range === undefined ? [] : checkAddresses({ range, hosts: addressed, members, inventory, role });
+    return [...checks, ...clashes, ...(await checkTunnels(instances, examined, running, needs)), ...engines];
   } finally {
     await Promise.all(listeners.map((listener) => listener.close()));
   }

@@ -1,5 +1,6 @@
 /** Gathers facts about a host by running a script on it. The script leaves no files behind. */
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { listAddressesScript, parseAddresses, type HostAddresses } from "./address-checks.ts";
 import { parseClaim, type Installation } from "./installations.ts";
 import type { Logins } from "./logins.ts";
 import { findPackagesScript, kernelHasWireguard } from "./network-packages.ts";
@@ -45,6 +46,7 @@ export interface HostFacts {
   readonly hasBundle: boolean;
   /** Whether the unit aetherd holds the port, or is about to. */
   readonly isActive: boolean;
+  readonly addresses: HostAddresses;
 }
 
 const syncs = 16;
@@ -79,6 +81,7 @@ if probe=$(mktemp -p $data); then
   exec 8>"$probe"; rm "$probe"
   echo "sync=$(dd if=/dev/zero of=/proc/self/fd/8 bs=4096 count=${syncs} oflag=dsync 2>&1 | sed -n 's/^${syncs * 4096} .*copied, //p')"
 fi
+${listAddressesScript}
 echo "claim=$(cat ${claimFile})"
 `;
 
@@ -111,6 +114,7 @@ export async function gatherFacts(logins: Logins, host: Host): Promise<HostFacts
     claim: parseClaim(raw("claim")),
     hasBundle: text("bundle") === "yes",
     isActive: text("unit").startsWith("activ"),
+    addresses: parseAddresses(printed),
   };
 }
 

@@ -25,6 +25,7 @@ const fit: HostFacts = {
   claim: null,
   hasBundle: false,
   isActive: false,
+  addresses: { own: [], routes: [], resolvers: [] },
 };
 
 it.each<[Partial<HostFacts>, string]>([

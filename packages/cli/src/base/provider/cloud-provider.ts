@@ -12,12 +12,12 @@ let seams: CloudSeams | null = null;
 /** One for this process, so that all its calls share the limits of their accounts. */
 export const cloudSeams = (shell: Pick<Shell, "env">): CloudSeams => (seams ??= processSeams(shell.env));
 
-/** Throws a Failure when there are no credentials, or an endpoint cannot be used. `count`: machines to be made, for preflight. */
-export function cloudProvider(name: string, settings: CloudSettings, shell: Pick<Shell, "env">, count = 1): CloudProvider {
+/** Throws a Failure when there are no credentials, or an endpoint cannot be used. `count` and `range` are for preflight. */
+export function cloudProvider(name: string, settings: CloudSettings, shell: Pick<Shell, "env">, count = 1, range?: string): CloudProvider {
   const { env } = shell;
   const { profile } = settings.aws;
   try {
-    return createProvider({ settings, cluster: name, env, profile, seams: cloudSeams(shell), count });
+    return createProvider({ settings, cluster: name, env, profile, seams: cloudSeams(shell), count, range });
   } catch (error) {
     if (error instanceof RangeError) throw usage(error.message, "it is for a vendor's fake; unset it");
     throw error instanceof CloudFailure ? toFailure(error.error) : error;

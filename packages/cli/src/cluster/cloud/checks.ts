@@ -5,6 +5,7 @@ import { imageOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contract/preflight";
 import type { PreflightCheck, Verdict } from "@aether/cloud/internal/contract/provider";
 import type { CloudName, CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { missingSecrets, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { clusterFolder } from "../../base/home/home.ts";
@@ -33,7 +34,7 @@ export async function checkCloud(
 ): Promise<readonly Checked[]> {
   const parts = await Promise.all([
     checkClock(settings.provider, settings.region, shell),
-    checkAccount(plan.name, settings, shell, count),
+    checkAccount(plan, settings, shell, count),
     checkBundle(settings, shell),
     checkSecrets(plan, shell),
     checkUserData(plan, settings),
@@ -46,13 +47,13 @@ export async function checkCloud(
 }
 
 async function checkAccount(
-  name: string,
+  { name, configuration }: ClusterPlan,
   settings: CloudSettings,
   shell: Shell,
   count: number,
 ): Promise<readonly PreflightCheck[]> {
   try {
-    return await provider(cloudProvider(name, settings, shell, count).preflight);
+    return await provider(cloudProvider(name, settings, shell, count, networkSettingsIn(configuration)?.range).preflight);
   } catch (error) {
     if (error instanceof Failure)
       return [refused("the account", error.message, `docs/guides/providers/${settings.provider}.md has what is needed`)];

@@ -27,8 +27,11 @@ export interface Candidates {
 /** Checks that cannot be ignored, because the installation itself would fail. */
 const binding = ["login", "leftovers", "bundle"];
 
-export const workloadNeedsIn = (configuration: unknown, role: "member" | "agent" = "member"): WorkloadNeeds | undefined =>
-  role === "agent" || memberRolesIn(configuration).agents ? { tunnelPort: networkSettingsIn(configuration)?.port } : undefined;
+export function workloadNeedsIn(configuration: unknown, role: "member" | "agent" = "member"): WorkloadNeeds | undefined {
+  if (role === "member" && !memberRolesIn(configuration).agents) return undefined;
+  const network = networkSettingsIn(configuration);
+  return { tunnelPort: network?.port, range: network?.range };
+}
 
 /** Then it installs the private network's packages where they are missing. Resolves with a summary. */
 export async function refuseUnfit(

@@ -216,6 +216,7 @@ const subnetXml = (id: string, region: string): Xml =>
   leaf("subnetId", id) +
   leaf("vpcId", subnets[id]?.vpc ?? "") +
   leaf("availabilityZone", subnetZone(id, region)) +
+  leaf("cidrBlock", "10.0.0.0/20") +
   leaf("availableIpAddressCount", subnets[id]?.free ?? 0);
 
 function routesXml([target, id, own]: (typeof routes)[number], at: number): Xml {

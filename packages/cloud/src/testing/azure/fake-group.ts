@@ -94,6 +94,7 @@ export class FakeGroup {
       id: `${id}/subnets/${subnet}`,
       name: subnet,
       properties: {
+        addressPrefix: "10.0.0.0/20",
         ...(natGateway === undefined ? {} : { natGateway: { id: this.#idOf("natGateways", natGateway) } }),
         ...(securityGroup === undefined
           ? {}
