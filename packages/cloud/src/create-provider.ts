@@ -81,7 +81,13 @@ export function createProvider(options: ProviderOptions): CloudProvider {
   const { settings, count = 1, range } = options;
   const [zone = settings.region] = zonesOf(settings);
   const machine = buildMachineSpec(settings, { zone, size: settings.instanceType });
-  return factories[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort, range });
+  return factories[settings.provider](options, {
+    machine,
+    machines: machinesOf(settings),
+    count,
+    nodePort: settings.nodePort,
+    range,
+  });
 }
 
 /** Makes one vendor's provider. `request` describes the machines that its preflight checks. */

@@ -23,7 +23,10 @@ export async function networkChecks(place: Place, signal: AbortSignal): Promise<
     Promise.all(subnets.map((id) => fetchSubnet(place, id, signal))),
   ]);
   const existingSubnets = found.flatMap((one) => ("check" in one ? [] : [one]));
-  const prefixes = existingSubnets.flatMap(({ properties }) => [properties?.addressPrefix, ...(properties?.addressPrefixes ?? [])]);
+  const prefixes = existingSubnets.flatMap(({ properties }) => [
+    properties?.addressPrefix,
+    ...(properties?.addressPrefixes ?? []),
+  ]);
   return [
     ...found.flatMap((one) => ("check" in one ? [one] : [])),
     ...checkRange(options.range, subnetUses(prefixes)),

@@ -27,7 +27,9 @@ export function checkRange(
   const free = otherRanges.find((other) => [...own, ...others].every(({ addresses }) => !overlaps(addresses, other)));
   const setting = free === undefined ? "a range that none of your networks has" : `range = "${free}"`;
   const detail = `${clash.role} ${clash.addresses} overlaps the private network's range ${range}`;
-  return [refused("range", detail, `in the cluster file, below [network]: ${setting} (a running cluster first needs mode = "off")`)];
+  return [
+    refused("range", detail, `in the cluster file, below [network]: ${setting} (a running cluster first needs mode = "off")`),
+  ];
 }
 
 function overlaps(addresses: string, range: string): boolean {

@@ -30,7 +30,8 @@ describe("Hetzner's preflight", () => {
     (await troubles(machines, more)).map(({ check, verdict, detail }) => `${check} ${verdict}: ${detail}`);
 
   it("refuses a subnet in the private network's range, and names a free range", async () => {
-    const clashes = async (range: string) => (await troubles([{ zone: "fsn1" }], { range })).filter(({ check }) => check === "range");
+    const clashes = async (range: string) =>
+      (await troubles([{ zone: "fsn1" }], { range })).filter(({ check }) => check === "range");
     expect(await clashes("10.112.0.0/12")).toEqual([]);
     expect(await clashes("10.0.0.0/12")).toMatchObject([{ ok: false, hint: expect.stringContaining('range = "10.64.0.0/12"') }]);
   });

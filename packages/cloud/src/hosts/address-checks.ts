@@ -38,7 +38,11 @@ export function parseAddresses(printed: string): HostAddresses {
     return { device, subnet: `${fromHex(destination)}/${prefix}`, gateway: fromHex(gateway) };
   });
   // The kernel lists a route that leads nowhere, such as a blackhole, with the device "*".
-  return { own: addressesOf("address"), routes: routes.filter(({ device }) => device !== "*"), resolvers: addressesOf("resolver") };
+  return {
+    own: addressesOf("address"),
+    routes: routes.filter(({ device }) => device !== "*"),
+    resolvers: addressesOf("resolver"),
+  };
 }
 
 /** /proc/net/route has the processor's byte order, and Aether runs only on little-endian ones. */
@@ -91,5 +95,7 @@ function checkIpv4({ host, addresses }: AddressedHost, { members, role }: Addres
   const hasNoIpv4 = addresses?.routes.every(({ device }) => engineBridge.test(device)) === true;
   if (!hasNoIpv4 && !deciding.some((address) => isIPv6(hostPartOf(address)))) return [];
   const detail = "its workloads would have an IPv6 address, which the private network cannot serve";
-  return [refused("ipv4", detail, 'in the cluster file, below [network]: mode = "off"; or give the machines IPv4 addresses there')];
+  return [
+    refused("ipv4", detail, 'in the cluster file, below [network]: mode = "off"; or give the machines IPv4 addresses there'),
+  ];
 }

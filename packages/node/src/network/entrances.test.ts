@@ -13,7 +13,11 @@ function open({ market }: NetworkBench, id: string, httpPort = 80): string {
 }
 
 it.each([
-  ["enforcing", unavailable, `an entrance on a would reach no instance, because that node is not in the private network: ${unavailable.why}`],
+  [
+    "enforcing",
+    unavailable,
+    `an entrance on a would reach no instance, because that node is not in the private network: ${unavailable.why}`,
+  ],
   ["enforcing", { state: "loopback" }, "accepted"],
   ["counting", unavailable, "accepted"],
 ] as const)("when %s, an entrance is opened on a node that reports %j: %s", async (mode, report, outcome) => {

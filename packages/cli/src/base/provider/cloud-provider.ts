@@ -13,7 +13,13 @@ let seams: CloudSeams | null = null;
 export const cloudSeams = (shell: Pick<Shell, "env">): CloudSeams => (seams ??= processSeams(shell.env));
 
 /** Throws a Failure when there are no credentials, or an endpoint cannot be used. `count` and `range` are for preflight. */
-export function cloudProvider(name: string, settings: CloudSettings, shell: Pick<Shell, "env">, count = 1, range?: string): CloudProvider {
+export function cloudProvider(
+  name: string,
+  settings: CloudSettings,
+  shell: Pick<Shell, "env">,
+  count = 1,
+  range?: string,
+): CloudProvider {
   const { env } = shell;
   const { profile } = settings.aws;
   try {

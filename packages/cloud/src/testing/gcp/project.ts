@@ -128,7 +128,15 @@ export class FakeProject {
       const name = subnets[region];
       return name === undefined
         ? []
-        : [{ kind: "compute#subnetwork", name, network: networkUrl(network), selfLink: subnetUrl(region, name), ipCidrRange: "10.0.0.0/20" }];
+        : [
+            {
+              kind: "compute#subnetwork",
+              name,
+              network: networkUrl(network),
+              selfLink: subnetUrl(region, name),
+              ipCidrRange: "10.0.0.0/20",
+            },
+          ];
     });
   }
 

@@ -47,7 +47,8 @@ const unavailable: Condition<NetworkNodeRow> = {
     const finding = { next: statusOf(node), needsPerson: true };
     if (report?.state === "unavailable") {
       const lack = `${node} is not in the private network`;
-      if (mode !== "enforcing" || world.get(entrances, node) === undefined) return { ...finding, summary: `${lack}: ${report.why}` };
+      if (mode !== "enforcing" || world.get(entrances, node) === undefined)
+        return { ...finding, summary: `${lack}: ${report.why}` };
       return { ...finding, severity: "critical", summary: `${lack}, so its entrance reaches no instance: ${report.why}` };
     }
     const fault = routerOf(row)?.fault;

@@ -20,7 +20,10 @@ async function serve(word: string): Promise<void> {
   });
   const socket = createSocket(isVersion6 ? "udp6" : "udp4");
   socket.on("message", (_message, from) => socket.send(from.address, from.port, from.address));
-  await Promise.all([once(server.listen(port, isVersion6 ? "::" : "0.0.0.0"), "listening"), once(socket.bind(port), "listening")]);
+  await Promise.all([
+    once(server.listen(port, isVersion6 ? "::" : "0.0.0.0"), "listening"),
+    once(socket.bind(port), "listening"),
+  ]);
 }
 
 async function ask(source: string, target: string): Promise<unknown> {
