@@ -2,6 +2,7 @@
 import type { Probe } from "@aether/core/internal/delivery/discovery/probe";
 import { addresses, endpoints } from "@aether/core/internal/delivery/discovery/state";
 import { servingInstances } from "@aether/core/internal/delivery/routing/instances";
+import { groupsOf } from "@aether/core/internal/network/address/membership";
 import { expect, it } from "vitest";
 import { makeLog } from "../base/process/log.ts";
 import type { Question } from "../cluster/agent-sessions/questions.ts";
@@ -72,4 +73,23 @@ it("a silent node's instances stay listed while its peers reach its tunnel", asy
   tunnel.answers = false;
   await market.pass(4_000);
   expect(endpoint()).toBeUndefined();
+});
+
+it("those that only wait for a service learn when it is ready, and get no way to it", async () => {
+  const { market } = await start("enforcing");
+  const isReady = () => market.world.get(addresses, "queue")?.row.isReady;
+  market.box("a").reports = { health: "unknown" };
+  await market.run("queue", on("a"), sql);
+  await market.run("proxy", on("b"), {
+    kind: "container",
+    image: { reference: `docker.io/library/nginx@sha256:${"a".repeat(64)}` },
+    waitFor: ["queue"],
+    container: { networks: ["front"] },
+  });
+  await market.pass(500);
+  expect(isReady()).toBeUndefined();
+  market.box("a").reports = { health: "healthy" };
+  await market.pass(500);
+  expect(isReady()).toBe(true);
+  expect(groupsOf(market.world, { workload: "proxy", revision: 1 }).groups).toEqual(["service:/proxy", "workload:/proxy"]);
 });

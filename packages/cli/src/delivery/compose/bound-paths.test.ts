@@ -108,3 +108,9 @@ it("a volume of 0.6.0 with a reader keeps its name beside a namesake", () => {
     { name: "data" },
   ]);
 });
+
+it.each([{}, { "certs/.gitkeep": "" }])("a :ro folder without files is empty and read-only: %j", (files) => {
+  const binds = { web: "./certs:/certs:ro" };
+  expect(convert(binds, files).services).toMatchObject([{ tmpfs: [{ path: "/certs", read_only: true }] }]);
+  expect(JSON.stringify(convert(binds, files, { volumes: [], isBelowLevel7: true }).services)).not.toContain("read_only");
+});

@@ -6,6 +6,7 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { confirmEmptyStart } from "./empty-start.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
 import { grantRemedy, readClusterNetwork, usualNetwork } from "./cluster-network.ts";
 import { findingText, importProject, locateBlueprint, type Imported } from "./load.ts";
@@ -19,6 +20,8 @@ import { fitLimits, readRunning, targetAt } from "./fit-limits.ts";
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
+  /** Asks before a bound folder with files starts empty. Call it after `forCluster`. */
+  readonly confirmEmptyStart: () => Promise<void>;
   /** The blueprint as this cluster can take it. Only its warnings hold there. */
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
@@ -51,6 +54,7 @@ export function readComposeBlueprint(
   return {
     ...complete,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
+    confirmEmptyStart: async () => (call.switched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
     forCluster: (api, ownTenant) =>
       (fitted ??= convertForCluster(api, ownTenant)
         .then((blueprint) => fitToCluster(blueprint, api, shell))

@@ -1,4 +1,5 @@
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { level7Names } from "@aether/core/internal/workloads/spec/level7";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { usualNetwork } from "./cluster-network.ts";
@@ -25,7 +26,7 @@ describe("networks", () => {
 networks: { front: , back_end: { internal: true } }`;
 
   it("keep services apart, and an internal one from the internet and from being published", () => {
-    const { templates, notes } = convert(project);
+    const { templates } = convert(project);
     expect(Object.values(templates).map(({ container, internet }) => [container?.networks, internet])).toEqual([
       [["front"], undefined],
       [["front", "back-end"], undefined],
@@ -35,8 +36,8 @@ networks: { front: , back_end: { internal: true } }`;
     expect(templates["db"]?.ports).toEqual([{ name: "tcp-5432", protocol: "tcp", to: 5_432, private: true }]);
     expect(templates["web"]?.hostAliases).toEqual({ sql: "db" });
     // `web` declares no port.
-    expect(templates["proxy"]).toMatchObject({ uses: ["web"], waitFor: ["web"] });
-    expect(notes).toContain("proxy does not wait for db, with which it shares no network");
+    expect(templates["proxy"]).toMatchObject({ uses: ["web"], waitFor: ["web", "db"] });
+    expect(level7Names(templates["proxy"]!)).toEqual(["wait_for of db without uses"]);
   });
 
   it("ask for nothing that a cluster without the private network would refuse", () => {

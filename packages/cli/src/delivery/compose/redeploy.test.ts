@@ -128,3 +128,35 @@ it("a tenant's project mounts no part of a volume, also if an operator deploys i
 it("an extra host without an address is left out", async () => {
   expect((await deployWeb('extra_hosts: ["nas:"]', {})).web.extra_hosts).toBeUndefined();
 });
+
+describe("a bound folder that is not uploaded", () => {
+  async function deploy(
+    cluster: Cluster,
+    { flag = false, typed = undefined as string | undefined, content = "x".repeat(33 * 2 ** 20) },
+  ) {
+    const file = projectWith({
+      "compose.yaml": "services:\n  web: { image: web, volumes: [./data:/data] }\n",
+      "data/rows": content,
+    });
+    const call = { args: { file }, texts: () => [], switched: (name: string) => flag && name === "start-empty" };
+    const shell = { env: {}, err: () => undefined, inIsTerminal: typed !== undefined, ask: async () => typed };
+    const read = readComposeBlueprint(call as unknown as Invocation, shell as unknown as Shell, {}, async () => new Map());
+    await read.forCluster(playCluster(cluster));
+    await read.confirmEmptyStart();
+  }
+  const content = "SQLite format 3\0";
+
+  it("does not start empty unasked", async () => {
+    await expect(deploy({}, {})).rejects.toMatchObject({
+      message: expect.stringContaining("./data: it has more than 32 MiB"),
+      hint: expect.stringMatching(/--start-empty.*aether import data shop/),
+    });
+    await expect(deploy({}, { content, typed: "" })).rejects.toThrow("not confirmed");
+  });
+
+  it("is deployed with consent, and once its volume exists", async () => {
+    await expect(deploy({}, { content, flag: true })).resolves.toBeUndefined();
+    await expect(deploy({}, { content, typed: "y" })).resolves.toBeUndefined();
+    await expect(deploy({ volumes: { data: 0 } }, { content })).resolves.toBeUndefined();
+  });
+});

@@ -99,6 +99,7 @@ export const deployCommands: readonly CommandSpec[] = [
       { name: "lifetime", kind: "text", placeholder: "TIME", about: "then the preview is DELETED with its volumes; or none" },
       { name: "confirm-copy", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
       ...composeFlags,
+      { name: "start-empty", kind: "switch", about: "agree that Compose folders which are not uploaded start empty" },
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },

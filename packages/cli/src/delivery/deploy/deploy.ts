@@ -69,6 +69,7 @@ export const run: Run = async (call, shell) => {
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
     const request = { ...unanswered, ...answered };
     if ("forCluster" in blueprint) await requireFreePorts(connection, name, request, planned);
+    if ("forCluster" in blueprint && !isDry) await blueprint.confirmEmptyStart();
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));

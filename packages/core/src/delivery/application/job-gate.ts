@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { showWorkload } from "../../workloads/scheduler/show.ts";
+import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import type { Staged } from "../../workloads/workload/events.ts";
 import { hasBegun, holdsBack, isBusy, isTakenBack, jobsOf, activateStagedJob } from "./jobs.ts";
 import { services, type Service } from "./state.ts";
@@ -46,10 +47,11 @@ function findRunOrder({ row: { staged, released, spec } }: Workload) {
 
 function startGate(world: World, job: Workload, staged: Staged, siblings: readonly Deployment[]): JobGate {
   if (isBusy(world, job)) return { waitsFor: `an earlier run of job ${job.id} to end` };
+  const needed = staged.spec ? listNeededServices(staged.spec.template) : [];
   // A service that has a stable release beside its candidate answers already.
   const awaited = siblings.find(({ id, row }) => {
     const stable = world.get(services, serviceOf(id))?.row.stable ?? null;
-    const isNeeded = staged.spec?.template.uses?.includes(serviceOf(id)) === true && (stable === null || stable.inPlace);
+    const isNeeded = needed.includes(serviceOf(id)) && (stable === null || stable.inPlace);
     return isNeeded && !["holding", "draining", "completed"].includes(phaseOf(row));
   });
   return awaited === undefined

@@ -66,6 +66,8 @@ export const AddressFields = Schema.Struct({
   networks: Schema.optionalKey(listOf(PeerGroup, 24)),
   /** The other tenants that may use it. Feature level 7. */
   sharedWith: Schema.optionalKey(listOf(Name, 64)),
+  /** It has a ready instance. Set only for those that wait for it without using it, and so see no endpoint. Feature level 7. */
+  isReady: Schema.optionalKey(Schema.Literal(true)),
 });
 
 /** The id is the service's name. */

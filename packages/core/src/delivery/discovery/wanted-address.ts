@@ -7,6 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { defaultDrain, wholeWeight } from "../routing/spec.ts";
 import { networksOf } from "../../workloads/spec/container-networks.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
+import { isServing, placements } from "../../workloads/placement/state.ts";
 import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -21,11 +22,17 @@ export function wantedAddress(world: World, name: string): AddressRow | undefine
   const address = findAddress(world, name);
   if (address !== undefined && networkSettingsOf(world) !== undefined) {
     const { sharedWith = [] } = findOwner(world, name) ?? {};
-    return { ...address, ...(sharedWith.length > 0 && { sharedWith }) };
+    const isReady = world.countBy(workloads, "awaits", name) > 0 && hasReadyInstance(world, address);
+    return { ...address, ...(sharedWith.length > 0 && { sharedWith }), ...(isReady && { isReady }) };
   }
   if (address?.ports.length === 0) return undefined;
   return address?.peers !== undefined || world.countBy(workloads, "uses", name) > 0 ? address : undefined;
 }
+
+const hasReadyInstance = (world: World, { sides }: AddressRow): boolean =>
+  sides.some(({ workload }) =>
+    world.by(placements, "workload", workload).some(({ row }) => row.ended === null && isServing(row)),
+  );
 
 function findAddress(world: World, name: string): AddressRow | undefined {
   const service = world.get(services, name);

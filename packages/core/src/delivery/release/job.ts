@@ -1,5 +1,6 @@
 /** A job of a blueprint. It runs as the workload of its name. */
 import * as Schema from "effect/Schema";
+import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import { Name, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import type { DeclaredService } from "./release.ts";
 
@@ -26,7 +27,7 @@ type Service = { readonly name: string; readonly content: Pick<DeclaredService["
 export function heldBy({ before = [] }: WorkloadSpec, services: readonly Service[]): ReadonlySet<string> {
   const held = new Set(before.filter((name) => services.some((each) => each.name === name)));
   for (const used of held)
-    for (const { name, content } of services) if (content.spec.template.uses?.includes(used) === true) held.add(name);
+    for (const { name, content } of services) if (listNeededServices(content.spec.template).includes(used)) held.add(name);
   return held;
 }
 
@@ -48,7 +49,7 @@ export function* jobFaults(jobs: readonly DeclaredJob[], services: readonly Serv
     // Jobs run in the order of the blueprint, so a service that waits for a later one waits for this one, too.
     for (const later of jobs.slice(at)) {
       const held = heldBy(later.spec, services);
-      const used = spec.template.uses?.find((each) => held.has(each));
+      const used = listNeededServices(spec.template).find((each) => held.has(each));
       if (used === undefined) continue;
       yield later.name === name
         ? fault("uses", `${name} uses ${used}, which waits for ${name}`, `take ${used} out of uses, or change before`)

@@ -6,14 +6,25 @@ import type { Template } from "./spec.ts";
 
 export type NameBinding = NonNullable<Template["bindings"]>[number];
 
-/** `uses` also stands for `wait_for` and `host_aliases`, which repeat its names. */
+/** `uses` also stands for `wait_for` and `host_aliases`, whose names mean the same. */
 export type BoundKey = NameBinding["key"];
 
+/** The services that it waits for and does not use, so that no way to them is opened. */
+export const listOnlyAwaited = ({ uses = [], waitFor = [] }: Template): readonly string[] =>
+  waitFor.filter((name) => !uses.includes(name));
+
+/** The services that it uses or waits for. */
+export const listNeededServices = (template: Template): readonly string[] => [
+  ...(template.uses ?? []),
+  ...listOnlyAwaited(template),
+];
+
 /** Every name of the template that can be bound. `from` counts without its slot. */
-export function listNames({ uses = [], volumes, container }: Template): readonly { key: BoundKey; name: string }[] {
+export function listNames(template: Template): readonly { key: BoundKey; name: string }[] {
+  const { volumes, container } = template;
   const sources = new Set(volumes.flatMap(({ from }) => from?.split(".", 1) ?? []));
   return [
-    ...uses.map((name) => ({ key: "uses", name }) as const),
+    ...listNeededServices(template).map((name) => ({ key: "uses", name }) as const),
     ...Array.from(sources, (name) => ({ key: "from", name }) as const),
     ...(container?.peerGroup === undefined ? [] : [{ key: "peer_group", name: container.peerGroup } as const]),
   ];

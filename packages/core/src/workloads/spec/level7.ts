@@ -2,7 +2,7 @@
  * What feature level 7 added to a spec. Older members would drop such a key without a word, so a cluster below that level refuses the
  * spec.
  */
-import { listNames } from "./bindings.ts";
+import { listNames, listOnlyAwaited } from "./bindings.ts";
 import { isSet, keysOfLevel } from "./keys/places.ts";
 import { privatePortsOf } from "./private-ports.ts";
 import { isUsualSignal } from "./signals.ts";
@@ -30,6 +30,7 @@ export function level7Names(template: Template): readonly string[] {
   const alias = findReferencedAlias(template);
   return [
     ...(bound === undefined ? [] : [`the name ${bound}`]),
+    ...listOnlyAwaited(template).map((name) => `wait_for of ${name} without uses`),
     ...(alias === undefined ? [] : [`\${services:${alias}} for one of host_aliases`]),
   ];
 }

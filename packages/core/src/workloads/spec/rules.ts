@@ -206,14 +206,15 @@ function findWhatNeedsKernel(vm: NonNullable<Template["vm"]>): string | undefine
 
 const hostAlias = /^(?!localhost$|__proto__$)\w[\w.-]{0,252}$/i;
 
-/** `host_aliases` and `wait_for` may name only services of `uses`. */
-function* usesFaults({ waitFor = [], hostAliases = {}, uses = [] }: Template): Faults {
+/** `host_aliases` and `wait_for` may name only services of `uses`. But a container may wait for one from which networks keep it apart. */
+function* usesFaults({ waitFor = [], hostAliases = {}, uses = [], container }: Template): Faults {
   for (const [alias, service] of Object.entries(hostAliases)) {
     const path = ["hostAliases", alias];
     if (!hostAlias.test(alias)) yield fault(path, "this cannot be a further name of a host", "write letters, digits and _ . -");
     else if (!uses.includes(service))
       yield fault(path, `${alias} stands for ${service}, which it does not use`, `add ${service} to uses`);
   }
+  if ((container?.networks ?? container?.peerGroup) !== undefined) return;
   for (const service of waitFor) {
     if (!uses.includes(service))
       yield fault(["waitFor"], `it waits for ${service}, which it does not use`, `add ${service} to uses`);

@@ -2,6 +2,7 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
+import { listOnlyAwaited } from "../spec/bindings.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
 import { portKey } from "../spec/needs.ts";
@@ -55,6 +56,7 @@ export const workloads: Table<
   | "tenant"
   | "type"
   | "uses"
+  | "awaits"
 > = {
   name: "workload",
   indexes: {
@@ -82,6 +84,7 @@ export const workloads: Table<
     shortName: ({ spec }) => (spec.shortName === undefined ? [] : [spec.shortName]),
     type: ({ spec }) => [spec.type],
     uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => template.uses ?? []))],
+    awaits: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => listOnlyAwaited(template)))],
   },
   due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),
 };

@@ -11,6 +11,7 @@ import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands
 import { addressFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-address";
+import { listNeededServices } from "@aether/core/internal/workloads/spec/bindings";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
@@ -46,8 +47,11 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
   // A workload that has ceased to use a service no longer names it.
   const unused = isGeneral || changed.length > 0 ? Array.from(world.all(addresses), ({ id }) => id) : [];
   const placed = new Set(changedIds(wakeup, placements.name).map(workloadOf));
+  const templates = changed.flatMap((id) => world.get(workloads, id)?.row.spec.template ?? []);
   return [
-    ...changed.flatMap((id) => [id, ...(world.get(workloads, id)?.row.spec.template.uses ?? [])]),
+    ...changed,
+    ...templates.flatMap(listNeededServices),
+    ...[...placed].filter((id) => world.countBy(workloads, "awaits", id) > 0),
     ...[...changed, ...placed].flatMap((id) => world.get(workloads, id)?.row.spec.service ?? []),
     ...unused.filter((name) => isGeneral || world.countBy(workloads, "uses", name) === 0),
     ...changedIds(wakeup, services.name),

@@ -11,6 +11,7 @@ import {
   overridesOf,
   unlessEmpty,
   type ClusterNetwork,
+  type EmptiedFolder,
   type Note,
   type ServiceImages,
   type Table,
@@ -42,6 +43,7 @@ export interface Converted {
   readonly notes: readonly Note[];
   readonly secrets: readonly WantedSecret[];
   readonly passwords: ReadonlyMap<string, string>;
+  readonly emptied: readonly EmptiedFolder[];
   /** What in the Compose file a line of the text comes from. */
   readonly originOf: (line: number) => Place;
 }
@@ -118,14 +120,14 @@ export function convertProject(
   );
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  return { name, notes, secrets: listSecrets(c), passwords: c.passwords, ...rendered };
+  return { name, notes, secrets: listSecrets(c), passwords: c.passwords, emptied: [...c.emptied.values()], ...rendered };
 }
 
 function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {
   const { uses, waitFor } = links;
-  if (uses.length === 0) return {};
+  if (uses.length + waitFor.length === 0) return {};
   return {
-    uses: uses.map((other) => serviceName(project, other)),
+    uses: unlessEmpty(uses.map((other) => serviceName(project, other))),
     wait_for: waitFor.map((other) => serviceName(project, other)),
     host_aliases: unlessEmpty(hostAliasesFor(project, key, uses, mentions)),
   };

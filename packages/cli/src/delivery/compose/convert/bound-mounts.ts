@@ -2,6 +2,7 @@
 import { basename, relative, sep } from "node:path";
 import type { Bind, BoundVolume } from "./bound-paths.ts";
 import { literal, type Conversion, type Table } from "./conversion.ts";
+import { serviceName } from "./names.ts";
 import { assumedSize, type Destination } from "./stored-volumes.ts";
 
 /** `own` are one service's binds of the volume. Returns its entry in `volumes`, and those in `volume_mounts`. */
@@ -25,8 +26,17 @@ export function mountBoundVolume(conversion: Conversion, destination: Destinatio
     });
   const size = chooseSize(destination, volume);
   explain(conversion, volume, size);
+  if (volume.withheld !== undefined && !isInCluster(conversion, destination, volume))
+    conversion.emptied.set(root, { folder: conversion.pathOf(root), why: volume.withheld });
   const table: Table = { name, path: whole?.path, size, seed: isSeeded ? conversion.pathOf(root) : undefined };
   return { table, parts };
+}
+
+/** Another service's volume of that name does not count, unless the project no longer has that service: its data is then taken over. */
+function isInCluster({ project }: Conversion, { volumes }: Destination, { name, binds }: BoundVolume): boolean {
+  const services = [...project.services.keys()].map((key) => serviceName(project, key));
+  const strangers = services.filter((service) => binds.every((bind) => bind.service !== service));
+  return volumes.some((stored) => stored.name === name && !strangers.includes(stored.own?.service ?? ""));
 }
 
 /** What has come from this computer is small, and a project may have dozens of such binds. A volume cannot shrink. */

@@ -212,7 +212,7 @@ function withinVolumeLimit(
     return others.length + bound.length > volumesSection.entriesMax;
   };
   const exists = ({ name }: BoundVolume): boolean => destination.volumes.some((stored) => stored.name === name);
-  // The copy of an empty folder is in memory, where writes succeed and do not last.
+  // An empty folder is there to be written, which its copy would refuse.
   const hasEmptyPart = ({ binds }: BoundVolume): boolean => binds.some(({ source }) => !hasContent(conversion, source));
   const spare = volumes.filter((volume) => volume.isSeeded && !exists(volume) && !hasEmptyPart(volume));
   for (const volume of spare.toSorted((a, b) => Number(b.isFile) - Number(a.isFile)))

@@ -33,6 +33,13 @@ export interface WantedSecret {
   readonly about?: string;
 }
 
+/** A bound file or folder with content, whose volume would be new and empty. */
+export interface EmptiedFolder {
+  readonly folder: string;
+  /** Why it is not uploaded. */
+  readonly why: string;
+}
+
 /** What `aether deploy` knows of its cluster. An import knows nothing. */
 export interface ClusterNetwork {
   readonly hasLevel7: boolean;
@@ -65,6 +72,8 @@ export class Conversion {
   readonly secrets = new Map<string, WantedSecret>();
   /** The values of those secrets that were written in variables. Apart from them, since `secrets` is printed. */
   readonly passwords = new Map<string, string>();
+  /** By their paths. */
+  readonly emptied = new Map<string, EmptiedFolder>();
   /** The folder of the blueprint. */
   readonly #target: string;
   /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */

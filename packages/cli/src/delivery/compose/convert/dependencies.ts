@@ -55,7 +55,12 @@ export class Dependencies {
 
   /** `reachable`: the services that others can use. */
   linksOf(name: string, reachable: readonly string[]): { readonly uses: readonly string[]; readonly waitFor: readonly string[] } {
-    const direct = this.#awaitedBy(name);
+    const isEnforcing = this.#conversion.network?.isEnforcing;
+    const awaited = this.#direct.get(name) ?? [];
+    // `uses` would open a way that Compose keeps closed.
+    const direct = awaited.filter((other) => isEnforcing === false || this.#shareNetwork(name, other));
+    // The private network tells of each service whether it is ready, also of one without a port.
+    const waitFor = awaited.filter((other) => reachable.includes(other) || (isEnforcing === true && !this.jobs.includes(other)));
     // A job holds back all that use a service which waits for it. So the job, and what it needs, may use only what it needs.
     const limits = this.jobs.map((job) => this.#neededBy(job)).filter((needed) => needed.has(name));
     // A change of `uses` replaces the instances, so it has only what the service itself names. It finds all others as their peer.
@@ -66,8 +71,8 @@ export class Dependencies {
     });
     const { services } = this.#conversion.project;
     for (const [other, { place }] of services) {
-      const isWanted = other !== name && (direct.includes(other) || this.#names(name, other));
-      if (isWanted && !reachable.includes(other) && !this.jobs.includes(other))
+      const isWanted = other !== name && (awaited.includes(other) || this.#names(name, other));
+      if (isWanted && !reachable.includes(other) && !waitFor.includes(other) && !this.jobs.includes(other))
         this.#conversion.note(
           "changed",
           place,
@@ -75,7 +80,7 @@ export class Dependencies {
           "name its ports in expose",
         );
     }
-    return { uses, waitFor: direct.filter((other) => reachable.includes(other)) };
+    return { uses, waitFor };
   }
 
   /** Whether the texts of `user` have a name of `other`. */
@@ -98,17 +103,5 @@ export class Dependencies {
   #shareNetwork(a: string, b: string): boolean {
     const { project } = this.#conversion;
     return networksOf(project, a).some((network) => networksOf(project, b).includes(network));
-  }
-
-  /** `uses` would open a way that Compose keeps closed, and a start can wait only for a service that it uses. */
-  #awaitedBy(name: string): readonly string[] {
-    const conversion = this.#conversion;
-    const direct = this.#direct.get(name) ?? [];
-    if (conversion.network?.isEnforcing === false) return direct;
-    const apart = direct.filter((other) => !this.jobs.includes(other) && !this.#shareNetwork(name, other));
-    const { place } = conversion.project.services.get(name) ?? conversion.project.root;
-    for (const other of apart)
-      conversion.note("changed", place, `${name} does not wait for ${other}, with which it shares no network`, "give them one");
-    return direct.filter((other) => !apart.includes(other));
   }
 }

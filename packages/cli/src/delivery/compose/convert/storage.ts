@@ -252,7 +252,7 @@ export class Storage {
     else if (found === undefined && looksLikeFile(path))
       this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
     else if (found === undefined || found.isEmpty) {
-      shown.tmpfs.push({ path, size: "1MiB" });
+      shown.tmpfs.push({ path, size: "1MiB", read_only: this.#destination.isBelowLevel7 !== true || undefined });
       this.#noteChange(
         mount,
         `${sourceText} has no files, so ${path} is an empty folder`,

@@ -240,6 +240,12 @@ const tmpfsKeys = {
     stored: field("sizeBytes", optional(between(1, 2 ** 50))),
     tenants: { ...free, note: "is part of the memory that the quota counts" },
   },
+  read_only: {
+    ...key(is.truth, "true", "`false`", "Refuses writes, so the folder stays empty."),
+    stored: field("readOnly", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    level: 7,
+  },
 } satisfies WorkloadKeys;
 
 const deviceKeys = {

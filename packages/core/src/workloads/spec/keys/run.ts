@@ -205,7 +205,8 @@ export const runKeys = {
       is.names(UsedName, 32),
       '["db"]',
       "all of `uses`, for up to 30 s",
-      "Those of `uses` that must have a ready instance before a start: for up to 10 minutes at the first, then 30 s.",
+      "Those of `uses` that must have a ready instance before a start: for up to 10 minutes at the first, then 30 s. " +
+        "With `networks` or `peer_group`, also other services.",
     ),
     stored: field("template.waitFor", optional(ServiceNames), { toStored: withoutRepeats }),
     tenants: free,

@@ -36,6 +36,17 @@ it("a first start waits long for the services of wait_for, and not for the other
   expect(all()).toEqual([undefined, undefined, undefined, undefined]);
 });
 
+it("a start waits for a service that it does not use until that is ready, although it sees no endpoint", () => {
+  const names = namesWith(() => 0);
+  const task = { id: "web.0.a", workload: "web", tenant: null, template: specOf({}, { waitFor: ["db"] }).template } as Task;
+  const awaitedWith = (more: object) => {
+    const row = { ports: [], sides: [{ workload: "db", weight: 10_000 }], hasContainers: true, drainMs: 0, ...more };
+    names.directory.take({ whole: true, things: { "service-address/db": row }, removed: [] });
+    return names.awaitedBy(task);
+  };
+  expect([awaitedWith({}), awaitedWith({ isReady: true })]).toEqual(["db", undefined]);
+});
+
 it("a start waits on while a service is healthy but its lasting address leads nowhere yet", () => {
   const names = namesWith(() => 0);
   const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };

@@ -242,8 +242,10 @@ export class NodeNames {
     // A first release's endpoints may get the service's name a moment before its lasting address gets a side. Without one, that refuses.
     const isServed = (service: string): boolean =>
       directory.instancesOf(service, tenant).length > 0 && directory.addressOf(service, tenant)?.sides.length !== 0;
+    const isReady = (service: string): boolean =>
+      isServed(service) || (template.uses?.includes(service) !== true && directory.addressOf(service, tenant)?.isReady === true);
     const absent = (template.waitFor ?? template.uses)?.find(
-      (service) => ![workload, serviceOfWorkload(workload)].includes(service) && !isServed(service),
+      (service) => ![workload, serviceOfWorkload(workload)].includes(service) && !isReady(service),
     );
     const awaited =
       absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);

@@ -81,9 +81,10 @@ function containerOptions(task: Task): readonly string[] {
     ...Object.entries(sysctls).map(([name, value]) => `--sysctl=${name}=${value}`),
     ...devices.map(({ source, path, readOnly }) => `--device=${source}:${path}:${readOnly ? "r" : "rw"}`),
     // podman would fill it with what the image has there, and give it that folder's mode.
-    ...tmpfs.map(({ path, sizeBytes = tmpfsBytesOf(task.template) }) =>
-      ["--mount=type=tmpfs", csvField(`target=${path}`), `tmpfs-size=${sizeBytes}`, "tmpfs-mode=1777", "notmpcopyup"].join(","),
-    ),
+    ...tmpfs.map(({ path, sizeBytes = tmpfsBytesOf(task.template), readOnly }) => {
+      const options = `tmpfs-size=${sizeBytes},tmpfs-mode=1777,notmpcopyup${readOnly ? ",ro" : ""}`;
+      return `--mount=type=tmpfs,${csvField(`target=${path}`)},${options}`;
+    }),
   ];
 }
 

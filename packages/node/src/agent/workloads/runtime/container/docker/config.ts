@@ -140,7 +140,10 @@ function buildMounts({ template }: Task, binds: readonly Bind[]): object {
     Mounts: binds.map(({ source, path, isReadOnly }) => ({ Type: "bind", Source: source, Target: path, ReadOnly: isReadOnly })),
     // Docker's default is noexec.
     Tmpfs: Object.fromEntries(
-      inMemory.map(({ path, sizeBytes = tmpfsBytesOf(template) }) => [path, `exec,mode=1777,size=${sizeBytes}`]),
+      inMemory.map(({ path, sizeBytes = tmpfsBytesOf(template), readOnly }) => [
+        path,
+        `exec,mode=1777,size=${sizeBytes}${readOnly ? ",ro" : ""}`,
+      ]),
     ),
   };
 }

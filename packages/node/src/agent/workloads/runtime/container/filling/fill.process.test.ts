@@ -144,6 +144,15 @@ describe.skipIf(!hasSmallEngines() || !existsSync("/bin/busybox"))("with real en
     expect(engines.run(engine, "ps", "--all", "--quiet") + engines.run(engine, "volume", "ls", "--quiet")).toBe("");
   });
 
+  it("a read-only tmpfs hides the image's files and refuses writes, but not to a volume below it", () => {
+    const task = userOf(newVolume(), { path: "/data/inner" }, { container: { tmpfs: [{ path: "/data", readOnly: true }] } });
+    const mounts = taskOptions(task, noInputs).filter((option) => option.startsWith("--mount"));
+    const settings = ["--log-driver=none", "--cgroups=disabled", "--network=none", "--image-volume=ignore"];
+    const script = "echo 1 >/data/inner/a; (echo 1 >/data/a) 2>&1; echo /data/*";
+    const printed = engines.run("podman", "run", "--rm", ...settings, ...mounts, imageOf("podman").id, "/bin/sh", "-c", script);
+    expect(printed).toMatch(/Read-only file system\n\/data\/inner$/);
+  });
+
   it("two containers write to one volume, one of them to a part and a file of it, and a third reads", async () => {
     const volume = newVolume();
     const image = imageOf("podman");
