@@ -145,6 +145,15 @@ describe("a name in a file", () => {
     expect(["web-r1", "db-r1", "blog-web-r1", "blog-db-r1"].map(needsNewAgent)).toEqual([false, false, true, true]);
   });
 
+  it("in wait_for alone means the application's own service too", () => {
+    const image = `image = "registry.example.org/proxy@sha256:${"1".repeat(64)}"`;
+    const text = `[[services]]\nname = "proxy"\n${image}\nnetworks = ["front"]\nwait_for = ["db"]`;
+    const withProxy = (name: string) =>
+      Object.fromEntries(Object.entries(database(name)).map(([file, blueprint]) => [file, `${blueprint}\n${text}`]));
+    const template = templateOf(benchWith(withProxy("shop"), withProxy("blog")), "blog-proxy");
+    expect([template?.waitFor, template?.uses]).toEqual([["blog-db"], undefined]);
+  });
+
   it("outside applications means the only such service, and keeps that meaning when a second one comes", () => {
     const bench = benchWith(database("shop"), database("blog"));
     remove(bench, "db");
