@@ -37,20 +37,28 @@ export const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${J
 export const writeFile = (path: string, mode: string, text: string): string =>
   `(umask 077; printf %s ${quoted(text)} >${path}.new); chmod ${mode} ${path}.new; sync ${path}.new; mv ${path}.new ${path}\n`;
 
-/** Stops an agent's workloads, which keep running when its unit stops. Only an agent has the `tasks` folder. */
-export const stopWorkloads =
-  "[ ! -d /var/lib/aether/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir /var/lib/aether --stop-workloads";
+/**
+ * Runs the agent's program with this option, if `folder` is an agent's: only that has `tasks`. After an upgrade it is the selected release,
+ * since the installed one may not know all that the agent has made. A folder of another user must not give root a program.
+ */
+export const agentScript = (folder: string, option: string): string => `[ ! -d ${folder}/tasks ] || (
+  home=${folder}/releases/$(sed -n 's/^ *"current": *"\\([^"/]*\\)".*/\\1/p' ${folder}/releases/selected.json 2>/dev/null || true)
+  [ -O ${folder} ] && [ -x "$home/bin/node" ] && [ -f "$home/aetherd.js" ] || home=/opt/aether
+  "$home/bin/node" "$home/aetherd.js" agent --data-dir ${folder} ${option}
+)`;
+
+/** Stops an agent's workloads, which keep running when its unit stops. */
+export const stopWorkloads = agentScript("/var/lib/aether", "--stop-workloads");
 
 /** Stops a member's agent and its workloads. Like `startMemberAgent`, it does nothing if the member has no agent. */
 export const stopMemberAgent = `if [ -e ${agentUnitFile} ]; then
   systemctl stop aetherd-agent.service 2>/dev/null || ! systemctl is-active --quiet aetherd-agent.service
-  [ ! -d ${agentFolder}/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir ${agentFolder} --stop-workloads
+  ${agentScript(agentFolder, "--stop-workloads")}
 fi`;
 export const startMemberAgent = `[ ! -e ${agentUnitFile} ] || systemctl start aetherd-agent.service`;
 
 /** Follows the stop. It may fail, since a bundle of 0.6.0 lacks the option. */
-const removeWorkloads = (folder: string): string =>
-  `[ ! -d ${folder}/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir ${folder} --remove-workloads || true`;
+const removeWorkloads = (folder: string): string => `${agentScript(folder, "--remove-workloads")} || true`;
 
 /** The unit goes last: a removal that was cut short finds it and goes on. */
 const removeMemberAgent = `${stopMemberAgent}
@@ -142,8 +150,18 @@ if [ -e /proc/net/if_inet6 ]; then ${writeFile(`${unitFile}.d/listen.conf`, "064
 export const relabelScript = (record: Installation): string =>
   asOwner(record.id) + writeFile(claimFile, "0644", recordText(record));
 
-/** Leaves a host alone that is another instance's by now. */
-export const removeScript = (id: string): string => `${preamble}${lock}! ${isClaimedBy(id)} || sh ${uninstaller}\n`;
+/**
+ * Leaves a host alone that is another instance's by now. The stored uninstaller is as old as the installation, so the workloads and their
+ * network are removed before it runs.
+ */
+export const removeScript = (id: string): string => `${preamble}${lock}${isClaimedBy(id)} || exit 0
+systemctl stop aetherd.service 2>/dev/null || ! systemctl is-active --quiet aetherd.service
+${stopWorkloads}
+${removeWorkloads("/var/lib/aether")}
+${stopMemberAgent}
+${removeWorkloads(agentFolder)}
+sh ${uninstaller}
+`;
 
 /** Prints the unit's ActiveState or "gone", then the list of what is installed. */
 export const stateScript = (id: string): string =>
