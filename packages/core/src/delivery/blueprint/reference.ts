@@ -17,7 +17,8 @@ export const renderKeys = (): string =>
   [
     renderKeyTable(
       "The application",
-      "These keys stand at the top. `[environment]` holds variables for all services and jobs.",
+      "These keys stand at the top. `[environment]` holds variables for all services and jobs. " +
+        "`[backup]` is the [backup policy](../guides/storage/volume-backups.md#back-up-all-volumes-of-an-application) of all that write to a volume.",
       applicationKeys,
     ),
     renderKeyTable(

@@ -3,6 +3,7 @@
  *
  * No row holds such a declaration. Before the services and jobs are read, it is copied into each of their entries that mounts it, and its
  * `backup` into the services that write to it. So every rule of a workload's volumes and backups applies to it unchanged.
+ * The `[backup]` at the top is copied in the same way, into all that write to any volume.
  */
 import { isTable, type Table } from "../../config/toml/file.ts";
 import { key } from "../../config/toml/keys.ts";
@@ -12,6 +13,7 @@ import type { WorkloadReader } from "../../workloads/file/reader.ts";
 import { volumesSection } from "../../workloads/spec/keys/data.ts";
 import * as is from "../../workloads/spec/keys/values.ts";
 import { VolumeSource, type WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { laid } from "./stages.ts";
 import { readList, readTable } from "./tables.ts";
 
 const { size, seed, driver, location, options, owner, replicate_every, max_loss, max_pause } = volumesSection.keys;
@@ -48,7 +50,7 @@ export interface VolumeMount {
 }
 
 export interface SharedVolumes {
-  /** The blueprint without its `volumes`, whose keys now stand in the services and jobs. */
+  /** The blueprint without its `volumes` and `backup`, whose keys now stand in the services and jobs. */
   readonly tree: Table;
   readonly mountsOf: (table: Table) => readonly VolumeMount[];
   /** Where a key that was copied into a service or job is written. Other paths are returned as they are. */
@@ -65,10 +67,11 @@ export const applicationVolumesMax = 32;
 /** The keys that differ between the mounts of one volume. */
 const mountKeys = ["name", "path", "access", "fill"];
 
-export function shareVolumes(reader: WorkloadReader, { volumes: written, ...tree }: Table): SharedVolumes {
+export function shareVolumes(reader: WorkloadReader, { volumes: written, backup, ...tree }: Table): SharedVolumes {
   const declarations = readList(reader, written, ["volumes"], "[[volumes]]", applicationVolumesMax);
   const users = ["services", "jobs"].flatMap((list) => copyUsers(tree, list));
   const places = new Map<string, Path>();
+  const commonPolicy = copyCommonBackup(reader, users, backup, places);
   const declared: VolumeMount[] = [];
   for (const [at, table] of declarations.entries()) {
     const path = ["volumes", at];
@@ -81,13 +84,14 @@ export function shareVolumes(reader: WorkloadReader, { volumes: written, ...tree
     const mounting = users.filter((user) => copyIntoMount(reader, user, { ...table, name }, path, places));
     if (mounting.length === 0 && !reader.isBroken([...path, "name"]))
       reader.fault(path, `no service or job mounts ${name}`, `add [[services.volumes]] with name = "${name}" and a path`);
-    else if (table["backup"] !== undefined) copyBackup(reader, mounting, name, table["backup"], [...path, "backup"], places);
+    else if (table["backup"] !== undefined)
+      copyBackup(reader, mounting, name, laid(commonPolicy, table["backup"]), [...path, "backup"], places);
   }
   return {
     tree,
     mountsOf: (table) => declared.filter(({ name }) => findMount(table, name) !== undefined),
     placeOf: (path) => {
-      const length = [5, 3].find((each) => places.has(path.slice(0, each).join(".")));
+      const length = [5, 4, 3].find((each) => places.has(path.slice(0, each).join(".")));
       return length === undefined ? path : [...(places.get(path.slice(0, length).join(".")) ?? []), ...path.slice(length)];
     },
   };
@@ -148,6 +152,34 @@ function copyIntoMount(reader: WorkloadReader, user: User, declaration: Table, p
   ]);
   user.table["volumes"] = entriesOf(user.table).with(at, entry);
   return true;
+}
+
+/** These name one workload's volumes, or run in its instances. */
+const keysOfOneWorkload = ["volumes", "exclude", "before", "after"];
+
+/** A user's own keys win. Returns the policy that was copied. */
+function copyCommonBackup(reader: WorkloadReader, users: readonly User[], written: unknown, places: Map<string, Path>): Table {
+  if (written === undefined) return {};
+  if (!isTable(written)) {
+    reader.fault(["backup"], "backup must be a table", "write [backup], and its keys below");
+    return {};
+  }
+  for (const stray of keysOfOneWorkload.filter((each) => Object.hasOwn(written, each)))
+    reader.fault(["backup", stray], `${stray} belongs to one service`, "move it to that service's own backup table");
+  const policy = Object.fromEntries(Object.entries(written).filter(([each]) => !keysOfOneWorkload.includes(each)));
+  const writers = users.filter(({ table }) =>
+    entriesOf(table).some((entry) => isTable(entry) && entry["access"] !== "read-only"),
+  );
+  for (const { table, path } of writers) {
+    const own = table["backup"];
+    const place = [...path, "backup"].join(".");
+    if (own === undefined) places.set(place, ["backup"]);
+    else if (isTable(own))
+      for (const each of Object.keys(policy).filter((one) => !Object.hasOwn(own, one)))
+        places.set(`${place}.${each}`, ["backup", each]);
+    table["backup"] = laid(policy, own);
+  }
+  return policy;
 }
 
 /**
