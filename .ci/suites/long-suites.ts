@@ -1,4 +1,4 @@
-/** The end of table.ts: suites that run whole systems under emulation. */
+/** Near the end of table.ts: suites that run whole systems under emulation. */
 import { domains, operations, type Suite } from "./suite.ts";
 
 export const longSuites: readonly Suite[] = [

@@ -4,6 +4,7 @@
  */
 import { kubernetesSuites } from "./kubernetes-suites.ts";
 import { longSuites } from "./long-suites.ts";
+import { rentedSuites } from "./rented-suites.ts";
 import { domains, operations, type Suite } from "./suite.ts";
 
 export const suites: readonly Suite[] = [
@@ -395,11 +396,5 @@ export const suites: readonly Suite[] = [
     ],
   },
   ...longSuites,
-  {
-    name: "rented-network",
-    about: "rented servers of the previous release are upgraded and turn the private network on, without a lost request",
-    image: "rented",
-    process: ["packages/cli/src/journey/rented-network.process.test.ts"],
-    covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],
-  },
+  ...rentedSuites,
 ];

@@ -54,8 +54,8 @@ export function buildExampleImage(archive: string): void {
   execFileSync("sh", [join(import.meta.dirname, "../../../../fixtures/workloads/container-image.sh"), archive]);
 }
 
-/** Pushes an OCI archive with the tags `single` (its manifest) and `latest` (an index). Resolves with the registry's digests. */
-export async function pushArchive({ host }: ImageRegistry, repository: string, archive: string) {
+/** Pushes an OCI archive with the tags `single` (its manifest) and `tag` (an index). Resolves with the registry's digests. */
+export async function pushArchive({ host }: ImageRegistry, repository: string, archive: string, tag = "latest") {
   const base = `http://${host}/v2/${repository}`;
   const file = (path: string) => execFileSync("tar", ["-xOf", archive, path], { maxBuffer: 2 ** 26 });
   const blob = ({ digest }: Descriptor) => file(`blobs/${digest.replace(":", "/")}`);
@@ -73,7 +73,7 @@ export async function pushArchive({ host }: ImageRegistry, repository: string, a
   }
   return {
     single: await put(`${base}/manifests/single`, manifest.mediaType, blob(manifest)),
-    latest: await put(`${base}/manifests/latest`, index.mediaType, file("index.json")),
+    latest: await put(`${base}/manifests/${tag}`, index.mediaType, file("index.json")),
   };
 }
 

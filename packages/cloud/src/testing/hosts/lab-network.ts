@@ -13,6 +13,8 @@ export interface LabMachine {
   readonly network?: "ipv6" | "nat";
   /** With this the machine can run containers, without limits of CPU and memory, and has ufw, nft and rsync. */
   readonly engine?: ContainerEngine;
+  /** The size of its disk, which then lies in memory. Without it, the machines share the disk of the lab's folder. */
+  readonly diskGiB?: number;
 }
 
 const lastOf = (at: number): number => 11 + at;

@@ -149,10 +149,12 @@ ${networkScript(machines, delayMs)}`);
 }
 
 function diskScript(machine: LabMachine, at: number): string {
-  const { name, network, engine } = machine;
+  const { name, network, engine, diskGiB } = machine;
   const etc = `machines/${name}/disk/etc`;
   const known = [`${name}.lab`, name, addressOf(machine, at), addressOf({ name, network: "ipv6" }, at)];
-  return `mkdir -p ${etc}/ssh machines/${name}/work machines/${name}/root
+  const ownDisk = `mkdir machines/${name}; mount -t tmpfs -o size=${diskGiB}G,mode=755 tmpfs machines/${name}`;
+  return `${diskGiB === undefined ? "" : ownDisk}
+mkdir -p ${etc}/ssh machines/${name}/work machines/${name}/root
 cp hosts ${etc}/; cp key.pub ${etc}/ssh/authorized_keys; echo ${name} >${etc}/hostname
 ssh-keygen -q -t ed25519 -N '' -f ${etc}/ssh/ssh_host_ed25519_key
 echo "${known.map((one) => (network === "nat" ? `[${one}]:2222` : one)).join(",")} $(cat ${etc}/ssh/ssh_host_ed25519_key.pub)" >>known_hosts

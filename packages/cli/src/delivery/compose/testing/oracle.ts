@@ -8,8 +8,8 @@ import { ownPathMark } from "../read/long-form.ts";
 import { readProject, type Request } from "../read/project.ts";
 import { toPlain } from "../read/tree.ts";
 
-const program = join(homedir(), ".cache/aether-compose/bin/docker-compose");
-export const hasOracle = existsSync(program);
+export const composeProgram = join(homedir(), ".cache/aether-compose/bin/docker-compose");
+export const hasOracle = existsSync(composeProgram);
 
 type Env = Readonly<Record<string, string>>;
 
@@ -23,7 +23,7 @@ export function printConfig({ files, envFiles, profiles }: Request, env: Env): {
   ];
   const options = { env: { HOME: homedir(), ...env }, encoding: "utf8", stdio: "pipe" } as const;
   // It writes each $ twice, so that its output can be read again.
-  const printed = execFileSync(program, [...flags, "config", "--format=json"], options).replaceAll("$$", "$");
+  const printed = execFileSync(composeProgram, [...flags, "config", "--format=json"], options).replaceAll("$$", "$");
   return JSON.parse(printed);
 }
 

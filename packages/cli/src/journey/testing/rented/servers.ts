@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { expect } from "vitest";
 import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import type { LabMachine } from "@aether/cloud/internal/testing/hosts/lab-network";
 import { operatorIn } from "../../../testing/hosts-operator.ts";
 import type { Operator } from "../../../testing/operator.ts";
 
@@ -51,7 +52,7 @@ export function rentedObstacle(): string | null {
 }
 
 /** The manual's own rules for ufw. Those for a cluster without the private network get these servers' addresses. */
-function readFirewallScript(hasPrivateNetwork: boolean): string {
+export function readFirewallScript(hasPrivateNetwork: boolean): string {
   const guide = readFileSync(join(import.meta.dirname, "../../../../../../docs/guides/cluster/own-machines.md"), "utf8");
   const block = hasPrivateNetwork ? /^```sh\n(ufw default[^`]*)```$/m : /^```sh\nnodes=.*\n([^`]*)```$/m;
   const [, rules] = block.exec(guide) ?? [];
@@ -83,6 +84,11 @@ export class RentedServers {
       await rented.close();
       throw error;
     }
+  }
+
+  /** Other machines than {@link servers}, without firewalls and without the project `notes`. */
+  static async rentBare(machines: readonly LabMachine[]): Promise<RentedServers> {
+    return new RentedServers(await HostsLab.open(machines));
   }
 
   /** In a copy of the project's folder, which steps may edit. */

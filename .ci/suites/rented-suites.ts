@@ -1,0 +1,24 @@
+/** The last of table.ts, which CI does not reach: further stories on rented servers. */
+import { domains, type Suite } from "./suite.ts";
+
+export const rentedSuites: readonly Suite[] = [
+  {
+    name: "rented-network",
+    about: "rented servers of the previous release are upgraded and turn the private network on, without a lost request",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-network.process.test.ts"],
+    covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],
+  },
+  {
+    name: "rented-compose",
+    about: "three Compose projects under podman and under Docker, through an update, a reboot and a restore",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-compose.process.test.ts"],
+    covers: [
+      "packages/cli/src/delivery/compose",
+      "packages/cli/src/journey/testing/rented",
+      "packages/node/src/agent/workloads/runtime/container",
+      ...["images", "wordpress", "gallery", "wiki"].map((name) => `fixtures/applications/${name}`),
+    ],
+  },
+];
