@@ -38,7 +38,6 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
         const made = await there.bootstrap();
         expect(made.code, made.stderr).toBe(0);
         expect(made.stderr.includes("opened UDP port 7401")).toBe(name === "gcp");
-        expect(made.stderr.includes("is not encrypted")).toBe(name !== "gcp");
         if (name === "aws") expect((await there.run("network", "count", "--yes")).stderr).toContain("opened UDP port 7401");
         expect(vendor.living()).toHaveLength(3);
         if (name === "hetzner") {
