@@ -66,12 +66,12 @@ export class Logins {
   }
 
   /** Runs a POSIX script as root and resolves with what it printed. `op` says what for. Rejects with a CloudFailure. */
-  async run(host: Host, op: string, script: string, input?: Readable): Promise<string> {
+  async run(host: Host, op: string, script: string, input?: Readable, withinMs?: number): Promise<string> {
     const program = await this.start(host, script);
     const { stdin } = program.child;
     if (input === undefined) stdin.end();
     else input.once("error", () => stdin.end()).pipe(stdin);
-    const ended = await program.within(input === undefined ? scriptMs : uploadMs, program.ended);
+    const ended = await program.within(withinMs ?? (input === undefined ? scriptMs : uploadMs), program.ended);
     input?.destroy();
     const printed = ended.out.split(`${mark}\n`)[1];
     if (ended.code === 0 && printed !== undefined) return printed;

@@ -19,12 +19,15 @@ need wg wireguard-tools
 need conntrack conntrack conntrack-tools`;
 }
 
-/** RHEL has no package of wireguard-go, and WireGuard in its kernel. A first boot's own run of apt may hold the lock. */
+/**
+ * RHEL has no package of wireguard-go, and WireGuard in its kernel. A first boot's own run of apt may hold the lock. The update fails for
+ * any one broken source, which the installation may not need.
+ */
 export function installPackagesScript(tools: Tools): string {
   const engine = `has dnf || ${kernelHasWireguard} || need wireguard-go wireguard-go`;
   return `${findPackagesScript(tools)}${tools === "wireguard" ? `\n${engine}` : ""}
 [ -n "$packages" ] || exit 0
 if has dnf; then exec dnf -qy install $packages; fi
-apt-get -q update
+apt-get -q update || true
 DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=600 install --no-install-recommends $packages`;
 }

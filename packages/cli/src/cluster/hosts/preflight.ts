@@ -26,6 +26,8 @@ export interface Candidates {
 
 /** Checks that cannot be ignored, because the installation itself would fail. */
 const binding = ["login", "leftovers", "bundle"];
+/** apt waits up to ten minutes for its lock, which a new server's own upgrades often hold. */
+const installMs = 900_000;
 
 export function workloadNeedsIn(configuration: unknown, role: "member" | "agent" = "member"): WorkloadNeeds | undefined {
   if (role === "member" && !memberRolesIn(configuration).agents) return undefined;
@@ -58,7 +60,7 @@ export async function refuseUnfit(
 
 async function installPackages({ options }: HostInstances, host: Host): Promise<void> {
   try {
-    await options.logins.run(host, "install packages", `${preamble}${installPackagesScript("wireguard")}`);
+    await options.logins.run(host, "install packages", `${preamble}${installPackagesScript("wireguard")}`, undefined, installMs);
   } catch (error) {
     const hint = 'install them by hand; or do without the private network: [network] mode = "off"; no node was installed';
     throw new Failure(exit.failed, `${host.name} cannot install the private network's packages: ${errorText(error)}`, hint);
