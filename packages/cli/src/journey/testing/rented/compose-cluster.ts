@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, vi } from "vitest";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import type { Curl, Project } from "./projects.ts";
+import { projects, type Curl, type Project } from "./projects.ts";
 import { applicationsFolder, serveImages, writeCertificate } from "./registry.ts";
 import { readFirewallScript, RentedServers } from "./servers.ts";
 
@@ -55,7 +55,8 @@ export class ComposeCluster {
     await serveImages(rented, images, this.engine === "podman" ? [...nodeNames, oldHost.name] : nodeNames);
     this.#visitorNetwork = await rented.lab.connectOutsider("visitor", 100);
     await Promise.all(nodeNames.map((name) => this.install(name, "restic")));
-    await this.onNodes(`mkdir /mnt/backups\n${readFirewallScript(true)}`);
+    const repositories = Object.keys(projects).map((name) => `/mnt/backups/${name}`);
+    await this.onNodes(`mkdir -p ${repositories.join(" ")}\n${readFirewallScript(true)}`);
     await rented.aether(`cluster init ${rented.operator.file} --host admin@${nodes.n1.address} --host admin@${nodes.a1.address}`);
     await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
     await rented.aether(`cluster scale --agents 1 --host ${nodes.a1.address}`);
@@ -125,8 +126,8 @@ export class ComposeCluster {
   }
 
   async listVolumes({ name }: Project): Promise<readonly string[]> {
-    const { volumes } = await this.rented.operator.json<{ volumes: { id: string; fullName?: string }[] }>("volume", "list");
-    return volumes.filter(({ fullName }) => fullName?.startsWith(`${name}/`)).map(({ id }) => id);
+    const { volumes } = await this.rented.operator.json<{ volumes: { fullName?: string }[] }>("volume", "list");
+    return volumes.map(({ fullName = "" }) => fullName).filter((fullName) => fullName.startsWith(`${name}/`));
   }
 
   /** Both at once, and without a shutdown. */
