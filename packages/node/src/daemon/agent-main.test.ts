@@ -3,8 +3,10 @@ import { build } from "esbuild";
 import { expect, it } from "vitest";
 
 it("an agent loads neither Effect nor LevelDB, the library for certificates only to join, and those for archives only to unpack one", async () => {
-  // Processes and containers both unpack, from folders of different depth. The last is for an image that Docker loads.
-  const lazily = ["@peculiar/x509", "../archive/unpack.ts", "../../archive/unpack.ts", "./rewrite-archive.ts"];
+  // Processes, containers' assets and volumes' seeds are unpacked from folders of different depth.
+  const unpacking = ["../archive/unpack.ts", "../../archive/unpack.ts", "../../../archive/unpack.ts"];
+  // The last is for an image that Docker loads.
+  const lazily = ["@peculiar/x509", ...unpacking, "./rewrite-archive.ts"];
   const { metafile } = await build({
     entryPoints: [join(import.meta.dirname, "agent-main.ts")],
     external: [...lazily, "reflect-metadata"],

@@ -324,6 +324,7 @@ describe("what cannot be carried over", () => {
 
   it.each([
     [web("pid: host"), /:4: services.web.pid cannot be carried over\n.*process/],
+    [web("uses: [shop/db]"), /:4: services.web.uses is not known\n.*below x-aether/],
     [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
     [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
     [web("network_mode: service:vpn"), /:4: services.web.network_mode cannot/],

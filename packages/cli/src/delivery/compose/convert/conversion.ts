@@ -106,9 +106,7 @@ export class Conversion {
       for (const [key, { place, value }] of entriesOf(node)) {
         if (taken.has(key) || key.startsWith("x-") || value === null || value === false) continue;
         const { isRefused, remedy } = explainLeftover(prefix, key) ?? {};
-        const near = prefix === "service" ? nearest(key, serviceKeys) : undefined;
-        if (remedy === undefined)
-          this.note("refused", place, `${place.key} is not known`, near ? `did you mean ${near}?` : "remove it");
+        if (remedy === undefined) this.note("refused", place, `${place.key} is not known`, adviseOnUnknownKey(prefix, key));
         else if (isRefused === true) this.note("refused", place, `${place.key} cannot be carried over`, remedy);
         else this.note("changed", place, `${place.key} is left out`, remedy);
       }
@@ -150,3 +148,13 @@ export function sizeOf(node: Node | undefined): string | undefined {
 }
 
 export const unlessEmpty = <T extends object>(some: T): T | undefined => (Object.keys(some).length > 0 ? some : undefined);
+
+/** The private network's refusals suggest these keys of a blueprint, also for a service that came from a Compose file. */
+const suggestedKeys = ["uses", "shared_with"];
+
+function adviseOnUnknownKey(prefix: string, key: string): string {
+  if (prefix !== "service") return "remove it";
+  if (suggestedKeys.includes(key)) return `it is Aether's key, so write it below x-aether: x-aether: { ${key}: [...] }`;
+  const near = nearest(key, serviceKeys);
+  return near ? `did you mean ${near}?` : "remove it";
+}
