@@ -21,7 +21,7 @@ import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "
 import { reportLink } from "../runtime/own-interface.ts";
 
 export const preparationsMax = 4;
-const startsMax = 8;
+export const startsMax = 8;
 
 /** A singleton that keeps running without the lease. Nothing proves that it has ended on a machine that is cut off. */
 const outlastsLease = (template: Assignment["template"]): boolean => template.singleton && !needsLease(template);
