@@ -12,6 +12,7 @@ import { httpRelayFolder } from "../../delivery/addresses/kernel.ts";
 import { NodeNames } from "../../delivery/dns/node-names.ts";
 import { haproxyObstacle } from "../../delivery/ingress/haproxy/haproxy.ts";
 import { get, routingOf } from "../../delivery/ingress/testing/instance.ts";
+import { waitUntil } from "../../delivery/ingress/proxy-folder.ts";
 import { Rig } from "../../delivery/ingress/testing/rig.ts";
 import { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
@@ -227,8 +228,12 @@ if ((await haproxyObstacle()) === null) {
 assert.equal(await resolve("other", "api"), lasting);
 for (const name of ["other", "host"])
   assert.deepEqual(await call(name, `tcp:${lasting}:5432`, `tcp:${lasting}:8080`), ["refused", "refused"], name);
-await agent.network.check();
-assert.match(JSON.stringify(agent.network.states), /"caller":"other","callee":"api"/);
+// A new kind of refusal is reported after a pause.
+const isCounted = async (): Promise<boolean> => {
+  await agent.network.check();
+  return JSON.stringify(agent.network.states).includes('"caller":"other","callee":"api"');
+};
+assert.ok(await waitUntil(isCounted, 30_000, 500), JSON.stringify(agent.network.states));
 
 // An open connection outlasts a restart of the agent.
 const held = await start("front", echoMain, "hold", lasting, "5432");
