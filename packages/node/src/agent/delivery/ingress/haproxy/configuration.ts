@@ -44,6 +44,8 @@ const nobody = 65_534;
 /** A buffer holds the largest header, 8 bytes for each of its lines, the forwarding headers, and enough more to answer 431. */
 const bufferSpareBytes = 16_384;
 const rewriteBytes = 4_096;
+/** The command that sets a page must fit beside `rewriteBytes`. HAProxy may otherwise never read its end, and never answer. */
+const bufferBytesMin = 24_576;
 
 /** latency.map, which leads from a latency in milliseconds to its bucket in the histogram. */
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
@@ -187,7 +189,7 @@ const head = (limits: Limits, { http2, uid = nobody }: Frame): string => `global
   ssl-default-bind-options ssl-min-ver TLSv1.2
   stats socket unix@admin.sock mode 600 level admin
   stats maxconn 64
-  tune.bufsize ${limits.headerBytes + bufferSpareBytes}
+  tune.bufsize ${Math.max(limits.headerBytes + bufferSpareBytes, bufferBytesMin)}
   tune.maxrewrite ${rewriteBytes}
   tune.http.maxhdr ${4 * headerLinesMax}
 ${http2 === "judged" ? `  lua-load-per-thread ${grpcScriptFile}` : ""}
