@@ -127,9 +127,9 @@ it.skipIf(!hasRegistry())(
     const registry = await startRegistry(folder, withPassword(folder));
     onTestFinished(() => registry.close());
     await aether(0, "secret", "set", `registries/${registry.host}`, `@${join(folder, "login")}`);
-    const deploy = (image: string, flag: string) => {
+    const deploy = (image: string, ...flags: readonly string[]) => {
       writeFileSync(join(folder, "compose.yaml"), `name: wiki\nservices:\n  pages: { image: "${registry.host}/${image}" }\n`);
-      return aether(0, "deploy", join(folder, "compose.yaml"), flag);
+      return aether(0, "deploy", join(folder, "compose.yaml"), ...flags);
     };
 
     await deploy("old", "--detach");
@@ -142,7 +142,10 @@ it.skipIf(!hasRegistry())(
       stop: { signal: "SIGINT" },
       container: { processors: ["amd64"] },
     });
-    expect(await deploy("new", "--dry-run")).toContain("an earlier image had VOLUME /data, so the volume image-data keeps it");
+    // The node need not run containers, so the first release may never complete.
+    expect(await deploy("new", "--dry-run", "--replace")).toContain(
+      "an earlier image had VOLUME /data, so the volume image-data keeps it",
+    );
   },
 );
 
