@@ -217,7 +217,8 @@ async function hostAccess(): Promise<void> {
   const pid = pidsIn(cgroup).find((each) => /^NSpid:\t\d+\t1$/m.test(sh(`cat /proc/${each}/status || :`)));
   const own = `/sys/fs/cgroup$(cut -d: -f3 /proc/${pid}/cgroup)`;
   assert.equal(sh(`readlink /proc/${pid}/ns/net`), sh("readlink /proc/self/ns/net"));
-  assert.equal(sh(`grep CapEff /proc/${pid}/status`), sh("grep CapEff /proc/self/status"));
+  // Docker 20.10 gives the first 38 capabilities, and podman all that the kernel has.
+  assert.match(sh(`grep CapEff /proc/${pid}/status`), /\t0+[137]?f{9,}$/);
   assert.equal(sh(`cat ${own}/memory.max ${own}/cpu.max ${cgroup}/cpu.weight`), "max\nmax 100000\n5");
   assert.ok(Number(sh(`cat /proc/${pid}/oom_score_adj`)) > 900);
   const socket = createConnection(`/proc/${pid}/root/engine.sock`);
