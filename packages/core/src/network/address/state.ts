@@ -82,7 +82,7 @@ export function evolveNetworkAddress(
 ): NetworkAddressRow | undefined {
   if (event.type === "NetworkAddressGiven") {
     const { placement, node, owner } = event;
-    return withNodeGroups({ placement, node, owner, ...membershipOf(event) });
+    return withNodeGroups({ placement, node, owner, givenIndex: index, ...membershipOf(event) });
   }
   if (row === undefined) throw new Error(`${event.type} of address ${event.id}, which nobody has`);
   switch (event.type) {

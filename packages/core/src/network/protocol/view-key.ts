@@ -33,6 +33,8 @@ export interface NetworkNodeView {
 export interface NetworkAddressView {
   readonly placement: string;
   readonly node: string;
+  /** Index of the entry that gave the address. It tells the newer of two placements in a slot, whose ids end at random. */
+  readonly givenIndex: number;
   /** The name that its instances have in DNS, if that is not the workload's. */
   readonly alias?: string;
   readonly groups: readonly Group[];
@@ -44,3 +46,7 @@ export interface NetworkAddressView {
 
 export const networkNodesInView = viewKey<NetworkNodeView>("network-node");
 export const networkAddressesInView = viewKey<NetworkAddressView>("network-address");
+
+/** The oldest first, so that in a map by slot the newer of two placements remains. */
+export const listAddressesByAge = (view: Parameters<typeof networkAddressesInView.entries>[0]) =>
+  networkAddressesInView.entries(view).toSorted(([, a], [, b]) => a.givenIndex - b.givenIndex);

@@ -2,7 +2,7 @@
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { groups } from "@aether/core/internal/network/policy/groups";
-import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { hostInterface } from "../../host-interface.ts";
 import type { View } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
@@ -125,13 +125,11 @@ export class PrivateAddresses {
     };
   }
 
-  /** The addresses of the service's instances. Of two placements in a slot the newer one counts, whose id ends with a higher number. */
+  /** The addresses of the service's instances. Of two placements in a slot the newer one counts. */
   #listPlaced(tenant: string | null, service: string): readonly string[] {
-    const placed = networkAddressesInView
-      .entries(this.#view)
+    const placed = listAddressesByAge(this.#view)
       .filter(([, value]) => value.groups.includes(groups.service(tenant, service)))
-      .map(([address, { placement }]) => ({ address, slot: placement.split(".")[1], serial: Number(placement.split(".")[2]) }))
-      .toSorted((a, b) => a.serial - b.serial);
+      .map(([address, { placement }]) => ({ address, slot: placement.split(".")[1] }));
     return [...new Map(placed.map(({ slot, address }) => [slot, address])).values()];
   }
 }

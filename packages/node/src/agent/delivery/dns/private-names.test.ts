@@ -44,9 +44,9 @@ async function start(mode: "counting" | "enforcing", endpoints: object, sharedWi
     "cluster/test": { network: { mode, range: "10.112.0.0/12" } },
     "network-node/n1": { blocks: ["10.112.1.0"], keys: {} },
     ...Object.fromEntries(Object.entries(tasks).map(([at, { id }]) => [`network-address/${at}`, { placement: id, groups: [] }])),
-    "network-address/10.112.2.10": { placement: "db.0.1", groups: ["service:acme/db"] },
-    "network-address/10.112.2.12": { placement: "db.1.10", groups: ["service:acme/db"] },
-    "network-address/10.112.2.11": { placement: "db.1.9", groups: ["service:acme/db"] },
+    "network-address/10.112.2.10": { placement: "db.0.1", givenIndex: 5, groups: ["service:acme/db"] },
+    "network-address/10.112.2.12": { placement: "db.1.0a", givenIndex: 20, groups: ["service:acme/db"] },
+    "network-address/10.112.2.11": { placement: "db.1.f9", givenIndex: 5, groups: ["service:acme/db"] },
     ...endpoints,
   };
   const view = { things };

@@ -4,7 +4,7 @@ import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key
 import { endpointOf, type Endpoint, type EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
-import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentPorts, View } from "../../ports.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
@@ -167,13 +167,10 @@ export class PrivateNames {
   }
 }
 
-/** Of two placements in a slot the newer one counts. Its id ends with a higher serial number. */
+/** Of two placements in a slot the newer one counts. */
 function indexPlaced(view: Pick<View, "things">): ReadonlyMap<string, Endpoint> {
   const placed = new Map<string, Endpoint>();
-  const oldestFirst = networkAddressesInView
-    .entries(view)
-    .toSorted(([, a], [, b]) => a.placement.length - b.placement.length || (a.placement < b.placement ? -1 : 1));
-  for (const [host, { placement, node, alias, groups }] of oldestFirst) {
+  for (const [host, { placement, node, alias, groups }] of listAddressesByAge(view)) {
     // A job is in no service's group, and has no name.
     const tenant = groups.map((group) => /^service:([^/]*)\//.exec(group)?.[1]).find((found) => found !== undefined);
     if (tenant === undefined) continue;
