@@ -67,6 +67,12 @@ describe("host access", () => {
     expect(findGrantCommand(blueprint)).toBe("aether app access grant shop --privileged --host-network --engine-socket");
   });
 
+  it("keeps a range of ports on the node's network", () => {
+    const { blueprint } = importWeb('network_mode: host, ports: ["21000-21100:21000-21100"]');
+    const { ports } = toSpec(blueprint.services[0]!.workload.file, {}).template;
+    expect(ports).toMatchObject([{ host: 21_000, through: 21_100 }]);
+  });
+
   it("needs no grant where it is turned off", () => {
     expect(findGrantCommand(importWeb("privileged: false").blueprint)).toBeUndefined();
   });

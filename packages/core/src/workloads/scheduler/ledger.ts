@@ -109,7 +109,8 @@ export class Ledger {
     if (holders > 0) return true;
     const placed = world.by(placements, "node", node).flatMap(({ row }) => row.ports ?? []);
     const awaited = world.by(successors, "node", node).flatMap(({ row }) => row.ports ?? []);
-    const others = [...placed, ...awaited].filter((held) => !own.includes(held));
+    const migrating = world.by(migrations, "node", node).flatMap(({ row }) => row.placement.ports ?? []);
+    const others = [...placed, ...awaited, ...migrating].filter((held) => !own.includes(held));
     return [...others, ...(this.#ports.get(node) ?? [])].some((held) => portsOverlap(held, port));
   }
 

@@ -40,6 +40,7 @@ export const onHostPorts = (ports: readonly Table[]): Table[] =>
     name: port["name"],
     protocol: port["protocol"],
     host: port["to"] ?? port["host"],
+    through: port["through"],
   }));
 
 /** The command that gives the application all that its services and jobs have, if they have anything. */
