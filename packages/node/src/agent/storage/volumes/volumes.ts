@@ -1,5 +1,6 @@
 /** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/storage/volumes.md. */
 import { dirname } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import {
@@ -24,7 +25,7 @@ import { volumeFolder } from "../drivers/folder.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
 import type { Runtimes } from "../../workloads/runtime/list.ts";
 import type { AttachedDisk, NodeAssignment, Task } from "../../workloads/runtime/runtime.ts";
-import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
 
 type Entry = Assignment["template"]["volumes"][number];
 
@@ -162,8 +163,9 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   // A container's workers and readers often have another account than the volume's owner, as do the readers of an application's volume.
   const isOpen = !hasData && (template.kind === "container" || entry.ofApplication !== undefined);
   // The agent's data folder is closed to the node's other users. A folder that an operator has made may not be.
-  if (isOpen && template.kind === "container" && files !== ownThreads) await closeToOthers(dirname(place));
-  const mode = entry.mode ?? (isOpen ? 0o755 : undefined);
+  const needsClosing = isOpen && template.kind === "container" && files !== ownThreads;
+  const isShielded = !needsClosing || (await closeToOthers(dirname(place)));
+  const mode = entry.mode ?? (isOpen && isShielded ? 0o755 : undefined);
   if (mode !== undefined) await runTool("chmod", [mode.toString(8), "--", disk.path]);
   if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
   // A reader must not take the files from their writers, and nor must one of several writers with different accounts.
@@ -237,10 +239,10 @@ async function refuseLinks(id: string, folder: string): Promise<void> {
     throw new Error(`the volume ${id} has a disk.* that is no plain file; give the machine a volume of another name`);
 }
 
-/** A folder that everybody may write to is meant for agents with several accounts. */
-async function closeToOthers(folder: string): Promise<void> {
+/** False if that failed. A folder that everybody may write to is meant for agents with several accounts, and stays so. */
+async function closeToOthers(folder: string): Promise<boolean> {
   const test = ["-maxdepth", "0", "!", "-perm", "-002"];
-  await failureMessage(runTool("find", [`${folder}/`, ...test, "-exec", "chmod", "o=", "{}", "+"], { timeout: 30_000 }));
+  return succeeds(runTool("find", [`${folder}/`, ...test, "-exec", "chmod", "o=", "{}", "+"], { timeout: 30_000 }));
 }
 
 const readOwner = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
