@@ -46,6 +46,15 @@ it("AWS opens the port to the members of the machines' security group alone", as
   await world.close();
 });
 
+it("GCP makes no rule for machines without a tag, because it would hold for the whole network", async () => {
+  const world = makeGcpWorld();
+  const rules = [...world.fake.project.firewalls];
+  const provider = world.client(undefined, { machine: { ...gcpMachine, networks: ["nodes"], firewalls: [] } });
+  await expect(openPort(provider)).rejects.toMatchObject({ message: expect.stringContaining("no network tag") as string });
+  expect(world.fake.project.firewalls).toEqual(rules);
+  await world.close();
+});
+
 it("GCP makes a rule from the machines' tags to their tags, in the network of their subnet", async () => {
   const world = makeGcpWorld();
   const provider = world.client(undefined, { machine: { ...gcpMachine, networks: ["nodes"], firewalls: ["aether"] } });

@@ -20,7 +20,7 @@ async function allRequests(): Promise<readonly SeenRequest[]> {
   const { compute, secrets, loadBalancers, certificates, preflight } = world.client(listen);
   if (secrets === undefined || loadBalancers === undefined || certificates === undefined) throw new Error("GCP has all three");
   await runPromise(preflight);
-  await openPort(world.client(listen));
+  await openPort(world.client(listen, { machine: { ...machine, firewalls: ["aether"] } }));
   for (const options of preflightCases) await runPromise(world.client(listen, options).preflight);
   const more = { networks: ["nodes"], firewalls: ["aether"], sshKeys: ["ops:ssh-ed25519 AAAA"], placementGroup: "spread" };
   const whole = { ...machine, ...more, spot: true, identity: "aether-node@fleet-production.iam.gserviceaccount.com" };

@@ -6,6 +6,7 @@ import { isWithin } from "../contract/preflight.ts";
 import type { ApiClient } from "../http/api-client.ts";
 import { jsonBody, jsonReader } from "../http/json.ts";
 import type { CatalogApi } from "./catalog-api.ts";
+import { fault } from "./failure.ts";
 import { makeOperationWaiter } from "./operations.ts";
 import type { GcpTimes } from "./owned.ts";
 import { belowRegion, isFor, projectOf, toResourcePath } from "./preflight-network.ts";
@@ -23,8 +24,7 @@ export interface TunnelPortParts {
 
 const readOperation = jsonReader(OperationShape);
 
-/** For machines without a tag, which a rule cannot name. */
-const privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
+const op = "make a firewall rule";
 
 export async function openTunnelPort(
   parts: TunnelPortParts,
@@ -41,7 +41,9 @@ export async function openTunnelPort(
   const rules = await parts.catalog.firewalls(projectOf(network), signal);
   const own = rules.filter((rule) => toResourcePath(parts, rule.network) === network && isFor(rule, tags, []));
   if (own.some((rule) => rule.name === name || admitsMachines(rule, tags, port))) return [];
-  const between = tags.length === 0 ? { sourceRanges: privateRanges } : { sourceTags: tags, targetTags: tags };
+  // A rule without a target would open the port on every machine of the network, also on those that are not the cluster's.
+  if (tags.length === 0) throw fault({ _tag: "Invalid", op, message: "the machines have no network tag that a rule could name" });
+  const between = { sourceTags: tags, targetTags: tags };
   const allowed = [{ IPProtocol: "udp", ports: [String(port)] }];
   await insertRule(parts, projectOf(network), { name, network, direction: "INGRESS", allowed, ...between }, signal);
   return [`firewall rule ${name}`];
@@ -69,7 +71,6 @@ function admitsMachines(rule: Firewall, tags: readonly string[], port: number): 
 }
 
 async function insertRule({ client, clock, times }: TunnelPortParts, project: string, rule: object, signal: AbortSignal) {
-  const op = "make a firewall rule";
   const base = `/compute/v1/projects/${project}/global`;
   const call = { op, idempotent: true, read: readOperation };
   const operation = (_zone: string, name: string) =>
