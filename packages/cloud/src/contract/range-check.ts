@@ -1,5 +1,5 @@
 /** A node routes the private network's whole range to its router, so the range must hold nothing else that the node has to reach. */
-import { isInSubnet, parseSubnet } from "@aether/core/internal/kernel/ip";
+import { parseSubnet, subnetsOverlap } from "@aether/core/internal/kernel/ip";
 import { refused } from "./preflight.ts";
 import type { PreflightCheck } from "./provider.ts";
 
@@ -34,8 +34,7 @@ export function checkRange(
 
 function overlaps(addresses: string, range: string): boolean {
   const used = parseSubnet(addresses.includes("/") ? addresses : `${addresses}/32`);
-  const wanted = parseSubnet(range);
-  return used !== null && wanted !== null && (isInSubnet(used, wanted) || isInSubnet(wanted, used));
+  return subnetsOverlap(used, parseSubnet(range));
 }
 
 /** A vendor may leave a subnet's addresses out. */

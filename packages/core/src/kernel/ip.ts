@@ -46,3 +46,6 @@ export const lastOf = ({ bits, value, prefix }: Subnet): bigint => value + (1n <
 
 export const isInSubnet = (ip: Ip | null, subnet: Subnet): boolean =>
   ip !== null && ip.bits === subnet.bits && ip.value >= subnet.value && ip.value <= lastOf(subnet);
+
+export const subnetsOverlap = (a: Subnet | null, b: Subnet | null): boolean =>
+  a !== null && b !== null && (isInSubnet(a, b) || isInSubnet(b, a));

@@ -3,7 +3,7 @@ import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { ipText, isInSubnet, parseSubnet, type Subnet } from "../../kernel/ip.ts";
+import { ipText, parseSubnet, subnetsOverlap } from "../../kernel/ip.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../placement/state.ts";
@@ -49,12 +49,9 @@ export const networkRules = [
   }),
 ];
 
-const overlap = (a: Subnet | null, b: Subnet | null): boolean =>
-  a !== null && b !== null && (isInSubnet(a, b) || isInSubnet(b, a));
-
 function validateNetwork({ subnet: text, gateway, range }: VmNetwork): Rejection | null {
   const subnet = parseSubnet(text);
-  if (subnet === null || specialSubnets.some((special) => overlap(subnet, parseSubnet(special))))
+  if (subnet === null || specialSubnets.some((special) => subnetsOverlap(subnet, parseSubnet(special))))
     return reject("invalid", `${text} is no subnet for machines`, "for example: --subnet 192.168.1.0/24");
   const canonical = `${ipText(subnet)}/${subnet.prefix}`;
   if (text !== canonical) return reject("invalid", `${text} is an address in a subnet`, `write ${canonical}`);
@@ -68,7 +65,7 @@ function validateNetwork({ subnet: text, gateway, range }: VmNetwork): Rejection
 function findConflict(world: World, id: string, network: VmNetwork): Rejection | null {
   const subnet = parseSubnet(network.subnet);
   const [rival] = [...world.all(vmNetworks)]
-    .filter((other) => other.id !== id && overlap(subnet, parseSubnet(other.row.subnet)))
+    .filter((other) => other.id !== id && subnetsOverlap(subnet, parseSubnet(other.row.subnet)))
     .toSorted((a, b) => (a.id < b.id ? -1 : 1));
   if (rival !== undefined)
     return reject("conflict", `network ${rival.id} has ${rival.row.subnet}`, "names and routes need subnets that do not overlap");
