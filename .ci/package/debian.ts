@@ -80,7 +80,8 @@ function copy(from: string, to: string, mode = 0o644): void {
 /** What npm installs, with the node and the modules of that computer. */
 function putProgram(o: DebianOptions, tree: string, platform: string): void {
   const command = join(o.root, "packages/cli");
-  for (const name of ["dist", "package.json"]) cpSync(join(command, name), join(tree, home, name), { recursive: true });
+  for (const name of ["dist", "templates", "package.json"])
+    cpSync(join(command, name), join(tree, home, name), { recursive: true });
   // /usr/bin starts them, with this package's node: they need no first line that looks for one.
   for (const name of readdirSync(join(command, "bin"))) {
     put(tree, `${home}/bin/${name}`, readFileSync(join(command, "bin", name), "utf8").replace(/^#!.*\n/, ""));

@@ -14,6 +14,13 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "templates",
+    about: "the blueprints of aether init, under writers that check every acknowledged write",
+    cost: "core",
+    process: ["packages/cli/src/delivery/templates"],
+    covers: ["packages/cli/templates", "packages/cli/src/delivery/templates", ...domains("storage")],
+  },
+  {
     name: "lab",
     about: "two emulated machines, from empty disks to nodes",
     cost: "alone",

@@ -6,6 +6,7 @@ import { commands, groups } from "./commands.ts";
 import { exit } from "./base/terminal/failure.ts";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
+import { templates } from "./delivery/deploy/template-list.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-files-"));
 const terminal = processShell(true);
@@ -94,9 +95,14 @@ describe("files of all kinds, without a cluster", () => {
 });
 
 describe("aether init", () => {
-  it("writes what aether deploy takes", async () => {
-    const next = /^next: aether (.*)$/m.exec(await aether(`init ${folder}/new/shop --name shop`))?.[1];
+  it.for(Object.keys(templates))("writes the template %s so that aether deploy takes it", async (name) => {
+    const next = /^next: aether (.*)$/m.exec(await aether(`init ${folder}/new/${name} --template ${name} --name shop`))?.[1];
     expect(await aether(`${next} --dry-run`)).toContain("the blueprint of shop is valid");
+  });
+
+  it("names the templates when it is asked for another", async () => {
+    const refusal = { code: exit.usage, hint: expect.stringContaining("hello") };
+    await expect(aether(`init ${folder}/none --template ../docs`)).rejects.toMatchObject(refusal);
   });
 
   it("writes nothing beside a file that it would overwrite", async () => {

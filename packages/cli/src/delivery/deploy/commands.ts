@@ -2,6 +2,7 @@
 import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { composeFlags } from "../compose/commands.ts";
+import { defaultTemplate, templates } from "./template-list.ts";
 
 export const blueprintDefault = "blueprint.toml";
 
@@ -60,13 +61,26 @@ export const deployCommands: readonly CommandSpec[] = [
   {
     path: ["init"],
     summary: "Write a small application that is ready to deploy",
-    about: "It writes blueprint.toml and server.cjs, and overwrites nothing.\nFor a cluster file: aether cluster init.",
+    about:
+      "It writes blueprint.toml and the files that it names, and overwrites nothing.\nFor a cluster file: aether cluster init.\nThe templates:\n\n" +
+      Object.entries(templates)
+        .map(([name, { about }]) => `  ${name.padEnd(12)}${about}`)
+        .join("\n"),
     examples: [
       { line: "aether init", about: "in this folder; then: aether deploy" },
       { line: "aether init shop --name shop", about: "in a new folder" },
     ],
     args: [{ name: "folder", about: "where to write it (this one)", optional: true, completion: "file" }],
-    flags: [{ name: "name", kind: "text", placeholder: "NAME", about: "of the application (hello)" }],
+    flags: [
+      {
+        name: "template",
+        kind: "text",
+        placeholder: "NAME",
+        about: `what to write (${defaultTemplate})`,
+        completion: Object.keys(templates),
+      },
+      { name: "name", kind: "text", placeholder: "NAME", about: "of the application (that of the template)" },
+    ],
     outputs: tableAndJson,
     load: () => import("./init.ts"),
   },

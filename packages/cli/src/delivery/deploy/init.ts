@@ -1,6 +1,6 @@
-/** `aether init`: writes a sample application. It runs on any node, because an agent offers its own Node.js binary to its processes. */
-import { lstat, mkdir, writeFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+/** `aether init`: writes the files of a template. The default one runs on any node, because an agent offers its own Node.js binary to its processes. */
+import { lstat, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { isName } from "@aether/core/internal/workloads/spec/keys/values";
 import type { Run } from "../../base/terminal/command.ts";
@@ -8,60 +8,64 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { blueprintDefault } from "./commands.ts";
+import { defaultTemplate, templates } from "./template-list.ts";
 
 const nameMax = 32;
 
-const blueprint = (
-  name: string,
-): string => `# An application. Change this file or server.cjs, then release it again: aether deploy
-name = "${name}"
-
-[[services]]
-name = "${name}"
-artifact = "./server.cjs"          # a file, a folder or an archive; it is uploaded
-command = ["node", "server.cjs"]   # every node has node
-instances = 2
-cpu = 0.1
-memory = "128MiB"
-
-[services.environment]
-GREETING = "Hello"
-
-[services.health]
-path = "/healthz"
-interval = "1s"
-
-# The entrances send this service every request that no other route takes.
-[[services.routes]]
-path = "/"
-# host = "${name}.example.com"
-`;
-
-const server = `// Aether chooses the address and the port, and says them in the environment.
-const { GREETING, PORT, AETHER_HOST, AETHER_INSTANCE, AETHER_NODE } = process.env;
-
-require("node:http")
-  .createServer((request, response) => {
-    if (request.url !== "/healthz") console.log(request.method, request.url);
-    response.end(\`\${GREETING} from \${AETHER_INSTANCE} on \${AETHER_NODE}\\n\`);
-  })
-  .listen(PORT, AETHER_HOST, () => console.log(\`listening on port \${PORT}\`));
-`;
-
 export const run: Run = async (call, shell) => {
   const folder = call.args["folder"] ?? ".";
-  const name = call.text("name") ?? "hello";
+  const templateName = call.text("template") ?? defaultTemplate;
+  const template = Object.hasOwn(templates, templateName) ? templates[templateName] : undefined;
+  if (template === undefined)
+    throw usage(`there is no template ${printable(templateName)}`, `choose one of: ${Object.keys(templates).join(", ")}`);
+  const name = call.text("name") ?? templateName;
   if (!isName(name) || name.length > nameMax)
     throw usage(
       `--name must be 1 to ${nameMax} lower-case letters, digits and inner hyphens, a letter first`,
       "for example --name shop",
     );
+  const texts = await readTemplate(templateName, name);
+  const files = await writeNewFiles(folder, texts);
+
   const file = join(folder, blueprintDefault);
-  const texts = new Map([
-    [file, blueprint(name)],
-    [join(folder, "server.cjs"), server],
-  ]);
-  for (const path of texts.keys()) {
+  const next =
+    file === blueprintDefault ? "aether deploy" : `aether deploy ${/^[\w./][\w./-]*$/.test(file) ? file : quoted(resolve(file))}`;
+  const listed = files.length === 1 ? files.join("") : `${files.slice(0, -1).join(", ")} and ${files.at(-1)}`;
+  const lines = [
+    `wrote ${printable(listed)}: ${template.about} called ${name}`,
+    ...(template.tutorial === undefined ? [] : [`what the nodes need: ${template.tutorial}`]),
+    `next: ${printable(next)}`,
+  ];
+  const result = { name, template: templateName, files: files.map((path) => resolve(path)), next: [next] };
+  printResult(call, shell, result, lines.join("\n"));
+  return exit.done;
+};
+
+/** The template's texts by their paths, the blueprint first, for an application called `name`. */
+async function readTemplate(template: string, name: string): Promise<ReadonlyMap<string, string>> {
+  // This module runs from dist/parts in a package, and from src/delivery/deploy in a checkout.
+  const isBundled = basename(import.meta.dirname) === "parts";
+  const top = join(import.meta.dirname, isBundled ? "../.." : "../../..", "templates", template);
+  const entries = await readdir(top, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((entry) => entry.isFile()).map((entry) => relative(top, join(entry.parentPath, entry.name)));
+  const texts = new Map<string, string>();
+  for (const path of new Set([blueprintDefault, ...paths.toSorted()])) {
+    const text = await readFile(join(top, path), "utf8");
+    texts.set(path, path === blueprintDefault ? renamed(text, template, name) : text);
+  }
+  return texts;
+}
+
+/** The sample's one service and its host are named after the application. Other templates refer to their services, which keep their names. */
+function renamed(blueprint: string, template: string, name: string): string {
+  if (template === defaultTemplate) return blueprint.replaceAll(`"${template}`, `"${name}`);
+  return blueprint.replace(/^name = "[^"]*"/m, `name = "${name}"`);
+}
+
+/** Writes all files, or none if one exists. Resolves with their paths. */
+async function writeNewFiles(folder: string, texts: ReadonlyMap<string, string>): Promise<readonly string[]> {
+  const paths = [...texts.keys()].map((path) => join(folder, path));
+  for (const path of paths) {
     if ((await lstat(path).catch(() => null)) !== null)
       throw new Failure(
         exit.rejected,
@@ -69,12 +73,9 @@ export const run: Run = async (call, shell) => {
         "name a new folder: aether init FOLDER",
       );
   }
-  await mkdir(folder, { recursive: true });
-  for (const [path, text] of texts) await writeFile(path, text, { flag: "wx" });
-  const next =
-    file === blueprintDefault ? "aether deploy" : `aether deploy ${/^[\w./][\w./-]*$/.test(file) ? file : quoted(resolve(file))}`;
-  const files = [...texts.keys()];
-  const words = `wrote ${printable(files.join(" and "))}: a web server called ${name}\nnext: ${printable(next)}`;
-  printResult(call, shell, { name, files: files.map((path) => resolve(path)), next: [next] }, words);
-  return exit.done;
-};
+  for (const [path, text] of texts) {
+    await mkdir(dirname(join(folder, path)), { recursive: true });
+    await writeFile(join(folder, path), text, { flag: "wx" });
+  }
+  return paths;
+}
