@@ -5,6 +5,7 @@ import { pinnedImage } from "./pinned-image/pinned-image.ts";
 import { placement } from "./placement/placement.ts";
 import { pool } from "./pool/pool.ts";
 import { rebalanceRoutes } from "./rebalance/routes.ts";
+import { roster } from "./roster/roster.ts";
 import { auction } from "./scheduler/nouns.ts";
 import { secretStore } from "./secret-store/secret-store.ts";
 import { secretStoreOutage } from "./secret-store-outage/secret-store-outage.ts";
@@ -37,6 +38,7 @@ export const workloadsDomain: Domain = {
     successor,
     pinnedImage,
     hostGrant,
+    roster,
   ],
   routes: [rebalanceRoutes, imageRoutes, nameRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],

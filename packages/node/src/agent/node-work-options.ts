@@ -9,6 +9,8 @@ import type { FetchSecrets } from "./workloads/resources/fetch-secrets.ts";
 
 export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly node: string;
+  /** The id of the cluster that the agent first joined. */
+  readonly origin?: string;
   readonly folder: AgentFolder;
   /** The agent's private key, which seals secrets. */
   readonly key: string;

@@ -7,6 +7,7 @@ import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/inte
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
+import { peerAddressNeed } from "@aether/core/internal/workloads/spec/peers";
 import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import { ownNetworkNeed, privateNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import type { WebSocket } from "ws";
@@ -33,8 +34,10 @@ import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts"
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { PodmanRules } from "./workloads/runtime/container/podman-rules.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
+import { lackOfPeerAddress } from "./workloads/resources/peers.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
+import { runHook } from "./workloads/resources/run-hook.ts";
 import { secretsIn } from "./workloads/resources/secrets.ts";
 import { TaskSecrets } from "./workloads/resources/task-secrets.ts";
 import { TaskStore } from "./workloads/resources/task-store.ts";
@@ -140,6 +143,7 @@ export class NodeWork implements Work {
     this.#replicator = new LazyReplicator({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     this.#needs = new Needs(options.clock, (need) => {
       if (need === privateNetworkNeed || need === ownNetworkNeed) return this.network.findLack(need);
+      if (need.startsWith(`${peerAddressNeed}:`)) return lackOfPeerAddress(need, this.network, options.address);
       if (need === privatePortsNeed) return this.privatePorts.findLack();
       return probeNeed(need, runtimes, readSecret, this.#supervisor.tasks);
     });
@@ -229,6 +233,7 @@ export class NodeWork implements Work {
           kind,
           secrets,
         ),
+      runHook: (task, hook, signal) => runHook(this, task, hook, signal),
       onChange: () => {
         this.#jobs.tasksChanged();
         this.#migrations?.tasksChanged();

@@ -122,7 +122,7 @@ export class AgentProcess {
     const bootId = this.#sampler.boot === "unknown" ? null : this.#sampler.boot;
     const boot = bootId ?? randomUUID();
     const isOtherMachine = await checkMachine(this.#folder, machineIdentity("/"), log);
-    const options = { ...this.#workOptions(identity.name, key, boot, () => agent), isOtherMachine };
+    const options = { ...this.#workOptions(identity.name, key, boot, () => agent), isOtherMachine, origin: identity.origin };
     const [work] = await Promise.all([NodeWork.open(options), this.#sampler.start()]);
     if (signal.aborted) return work.close().then(() => "stopped");
     if (releases?.isOnTrial !== true) await endStandIn(this.#folder.path);

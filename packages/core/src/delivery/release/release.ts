@@ -56,8 +56,11 @@ export const deploymentId = (service: string, number: number): string => `${serv
 export const serviceOf = (deployment: string): string => deployment.slice(0, deployment.indexOf("."));
 
 /** Why two releases of this spec cannot run side by side. */
-export function inPlaceReason({ template: { volumes, singleton, stay, ports, container } }: WorkloadSpec): string | undefined {
+export function inPlaceReason({
+  template: { volumes, singleton, stay, ports, container, peers },
+}: WorkloadSpec): string | undefined {
   if (volumes.length > 0) return "has volumes";
+  if (peers !== undefined) return "has [peers]";
   if (singleton) return "is a singleton";
   if (stay === true) return "stays on its nodes";
   if (container?.hostNetwork === true) return "has its node's network";

@@ -11,6 +11,7 @@ const declarations = {
   ports: (name: string) => `add [[ports]] with name = "${name}"`,
   volumes: (name: string) => `add [[volumes]] with name = "${name}"`,
   services: (name: string) => `add uses = ["${name}"]`,
+  peers: () => "add the section [peers], which may be empty",
   instance: () => "write the path itself: only a process has a working folder",
 };
 
@@ -27,17 +28,22 @@ export function misspelling(template: Template, inner: string, hasReferences: bo
     message,
     hint: `${remedy}; for plain text, write $\${${inner}}`,
   });
+  const needsPeers = kind === "peers" || /^instance:(?:address$|founder\?)/.test(inner);
+  if (needsPeers)
+    return fault(`\${${inner}} needs [peers]`, declarations.peers(), inner === "instance:address" && !hasReferences);
+  if (inner === "instance:founder")
+    return fault(`\${${inner}} needs two texts`, "write ${instance:founder?new:existing}", !hasReferences);
   const meant = kind + inner.slice(written.length);
   // Spring writes a default as `${service:name}`.
   if (kind !== written)
     return resolves(template, meant) ? fault(`\${${inner}} is no reference`, `write \${${meant}}`) : undefined;
-  const known = namesIn(template)[kind];
+  const known = namesIn(template)[kind].filter((each) => kind !== "instance" || each !== "founder");
   const near = nearest(name.toLowerCase(), known);
   const isMeant = near !== undefined || hasReferences || (kind !== "instance" && known.length > 0);
   if (grafanaFormat.test(name)) return undefined;
   const message = `\${${inner}} names nothing that the workload has`;
   if (kind === "services" && part !== undefined && parseReference(inner) === null)
-    return fault(message, `after the service's name, write .host, .port or .ports.NAME`);
+    return fault(message, `after the service's name, write .host, .port, .ports.NAME or .peers:<address>`);
   if (near !== undefined)
     return fault(message, `did you mean \${${kind}:${near}${kind === "services" ? inner.slice(`${kind}:${name}`.length) : ""}}?`);
   const others = known.map((each) => `\${${kind}:${each}}`).join(" or ");

@@ -138,6 +138,9 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
     command: file.command,
     args: file.args,
     "init.command": file.init?.command,
+    "stop.before": file.stop?.before,
+    "peers.join": file.peers?.join,
+    "peers.leave": file.peers?.leave,
     "health.command": file.health?.command,
     "readiness.command": file.readiness?.command,
   })) {

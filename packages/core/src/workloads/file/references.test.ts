@@ -45,9 +45,11 @@ describe("references to the instance", () => {
     ["${volumes:cache}", 'add [[volumes]] with name = "cache", or write ${volumes:data}'],
     ["${services:cache.host}", 'add uses = ["cache"]'],
     ["${services:dbb.host}", "did you mean ${services:db.host}?"],
-    ["${services:db.address}", "write .host, .port or .ports.NAME"],
+    ["${services:db.address}", "write .host, .port, .ports.NAME or .peers:<address>"],
     ["${instance:hots}", "did you mean ${instance:host}?"],
     ["${ports:http} ${instance:folder}", "only a process has a working folder"],
+    ["${peers:<name>}", "add the section [peers]"],
+    ["${ports:http} ${instance:address}", "add the section [peers]"],
   ])("%s is an error with a remedy", (text, remedy) => {
     expect(() => parse(`command = ["a"]\ninit.command = "${text}"${declared}`)).toThrow(remedy);
   });

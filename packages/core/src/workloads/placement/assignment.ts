@@ -1,6 +1,7 @@
 /** A placement as its node's view has it, under "placement/ID". */
 import type { Reservation } from "../bid/protocol.ts";
 import type { ReloadSignal, Template } from "../spec/spec.ts";
+import type { Admission } from "./events.ts";
 import type { Nic } from "../network/nic.ts";
 
 /** What the workload's next revision needs on the node. `artifacts` are digests. */
@@ -26,6 +27,8 @@ export interface Assignment {
   readonly secretsChanged?: { readonly at: number; readonly signal: typeof ReloadSignal.Type };
   /** The node loads this while the instance runs on, and reports `preloaded`. Level 6. */
   readonly preload?: Preload;
+  /** With `[peers]`, the program starts only once this is there. Level 7. */
+  readonly admission?: Admission;
   /** The due time that a scheduled job runs for, Unix milliseconds. */
   readonly dueAt: number | null;
   readonly tenant: string | null;

@@ -5,7 +5,8 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { pluggedDisksMax } from "./machine-record.ts";
 import { ContainerImage, Digest, Name, ReloadSignal, Resources, VolumeStorage, WorkloadType } from "../spec/spec.ts";
-import { LastLines, PlacementReport } from "./report.ts";
+import { peersMax } from "../spec/peers.ts";
+import { LastLines, peerHookFields, PlacementReport } from "./report.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -141,6 +142,18 @@ export const PlacementCarriedOver = defineEvent({
 /** It has crashed, or was stopped without being ready, and its log ended with these lines. They replace those of an earlier failure. */
 export const PlacementLinesKept = defineEvent({ type: "PlacementLinesKept", v: 1, level: 7, fields: { lines: LastLines } });
 
+const Admission = Schema.Struct({
+  /** The instances that its lists of peers name. */
+  slots: listOf(Index, peersMax),
+  isFounder: Schema.Boolean,
+  /** It is to run this hook for another instance, until that has passed. */
+  hook: optional(Schema.Struct(peerHookFields)),
+});
+export type Admission = typeof Admission.Type;
+
+/** Of a service with `[peers]`: its program may start. The event is repeated when the group changes, and restarts nothing. */
+export const PlacementAdmitted = defineEvent({ type: "PlacementAdmitted", v: 1, level: 7, fields: { admission: Admission } });
+
 export const placementEvents = [
   PlacementMade,
   PlacementReported,
@@ -161,5 +174,6 @@ export const placementEvents = [
   PlacementVolumeRebound,
   PlacementCarriedOver,
   PlacementLinesKept,
+  PlacementAdmitted,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

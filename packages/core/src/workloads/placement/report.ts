@@ -1,6 +1,6 @@
 /** What a node says of a placement. */
 import * as Schema from "effect/Schema";
-import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { Name } from "../spec/spec.ts";
 import { lastLinesLimits } from "./last-lines.ts";
 import { pluggedDisksMax, recordLimits } from "./machine-record.ts";
@@ -50,6 +50,9 @@ export type VolumePaths = typeof VolumePaths.Type;
 /** Oldest first. The node has masked the instance's secrets in them. */
 export const LastLines = listOf(text(lastLinesLimits.lineChars), lastLinesLimits.lines);
 
+/** A hook of `[peers]`. `slot`: the instance that joins or leaves. */
+export const peerHookFields = { kind: Schema.Literals(["join", "leave"]), slot: Index, orderedAt: Timestamp };
+
 export const PlacementReport = Schema.Struct({
   phase: Schema.Literals(phases),
   /** `unchecked`: the template has no health check. `unknown`: no verdict since the last start. */
@@ -75,6 +78,10 @@ export const PlacementReport = Schema.Struct({
   found: Schema.optionalKey(FoundAddress),
   /** How the load of the assignment's `preload` has ended. After a fault the node tries again. Level 6. */
   preloaded: Schema.optionalKey(Schema.Struct({ revision: Index, fault: Schema.NullOr(text(500)) })),
+  /** With `[peers]`: what its volumes held before its first start. `none`: it has no volume that could tell. Level 7. */
+  peerData: Schema.optionalKey(Schema.Literals(["data", "empty", "none"])),
+  /** How its latest attempt at a hook of `[peers]` has ended. After a fault the node tries again. Level 7. */
+  peerHook: Schema.optionalKey(Schema.Struct({ ...peerHookFields, fault: Schema.NullOr(text(500)) })),
   /** Of a running QEMU machine, at level 6. */
   machine: Schema.optionalKey(Machine),
   /** Of attached volumes. After a recovery a machine may have some that no order names. Level 6. */

@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Assignment, Preload } from "./assignment.ts";
-import type { PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
+import type { Admission, PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
 import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
 import type { Template } from "../spec/spec.ts";
@@ -19,6 +19,7 @@ export interface PlacementRow extends Made {
   readonly stop: StopReason | null;
   readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
   readonly preload?: Preload;
+  readonly admission?: Admission;
   /** Of one that was carried over: the number by which its node knows the present run. A new number would restart it. */
   readonly runOnNode?: number;
   /** A move was requested, so its instance is to be auctioned among the other nodes. */
@@ -186,6 +187,8 @@ export function evolvePlacement(
       const { type: _type, v: _v, id: _id, ...preload } = event;
       return { ...row, preload };
     }
+    case "PlacementAdmitted":
+      return { ...row, admission: event.admission };
     case "PlacementMoveRequested":
       return { ...row, moving: true };
     case "PlacementRetired":

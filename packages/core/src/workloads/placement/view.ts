@@ -44,6 +44,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
     run: row.runOnNode ?? row.run,
     ...(row.secretsChanged && { secretsChanged: row.secretsChanged }),
     ...(row.preload && { preload: row.preload }),
+    ...(row.admission && { admission: row.admission }),
     dueAt,
     tenant,
     ...(scope !== undefined && { scope }),

@@ -59,12 +59,13 @@ export function* unlistedInstances(spec: WorkloadSpec, instances: readonly Insta
 export const isReady = (world: World, { row }: Placement): boolean =>
   isActive(row) && isServing(row) && placementPresence(world, row) === "present";
 
-/** Two bridged placements of one instance would share their MAC and IP address. */
+/** Two bridged placements of one instance would share their MAC and IP address, and two peers their name. */
 export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
   type === "daemon" ||
   template.singleton ||
   template.stay === true ||
   template.volumes.length > 0 ||
+  template.peers !== undefined ||
   template.vm?.network !== undefined;
 
 const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>

@@ -21,6 +21,7 @@ import { drainedFirst, isRouted } from "./drained-first.ts";
 import { listInstances, type Instance, type Workload } from "./instances.ts";
 import { advanceRun } from "./job-runs.ts";
 import type { Obstacle, PendingInstance } from "./pending-instance.ts";
+import { planPeers } from "./peers.ts";
 import { Planner } from "./planner.ts";
 import { followUsers } from "./application-volumes.ts";
 
@@ -58,6 +59,10 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
 
   const afterDrain = ordersAfterDrain(world, workload, instances, planner);
   events.push(...[...takeDowns, ...restoreStops].filter((order) => !afterDrain.includes(order)));
+
+  const peers = planPeers(world, workload, instances, now);
+  events.push(...peers.events);
+  obstacles.push(...peers.obstacles);
 
   events.push(...followUsers(world, workload.row.spec.template));
 

@@ -1,7 +1,7 @@
 /**
  * Decides what happens to each instance of a workload, for plan.ts. The first of these cases that holds decides:
  *
- * 1. The instance is not wanted. All its placements stop.
+ * 1. The instance is not wanted. All its placements stop, once it has left its peers.
  * 2. The instance has no active placement. It needs a node, unless it has finished its run.
  * 3. A restore is about to replace its data, or a recovery has left it with data that may be stale. Its placement stops.
  * 4. Its node is lost or gone. It needs another node.
@@ -50,6 +50,7 @@ import { explainColdMove, planDeparture } from "./migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
 import { findApplication, findOwningService } from "./owned.ts";
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
+import { awaitsLeave } from "./peers.ts";
 import { awaitPreload } from "./preload.ts";
 import {
   canLoadInputs,
@@ -120,6 +121,7 @@ export class Planner {
   }
 
   planInstance(instance: Instance): void {
+    if (awaitsLeave(this.#world, this.#workload, instance)) return;
     // A workload wants no instances while it is stopped or removed, and a job wants none between its runs. One instance can be stopped too.
     if (!instance.inSpec || !wantsInstance(this.#workload.row, instance.slot)) {
       for (const placement of instance.active) this.events.push(stopOrder(placement, "unwanted"));

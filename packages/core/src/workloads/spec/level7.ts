@@ -17,6 +17,7 @@ const agentKeys = keys.filter(({ name, isInTemplate }) => isInTemplate && name !
 export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
   ...level7Names(spec.template),
+  ...level7References(spec.template),
   ...level7Signal(spec.template),
   ...level7Volumes(spec.template),
   ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
@@ -33,6 +34,13 @@ export function level7Names(template: Template): readonly string[] {
     ...listOnlyAwaited(template).map((name) => `wait_for of ${name} without uses`),
     ...(alias === undefined ? [] : [`\${services:${alias}} for one of host_aliases`]),
   ];
+}
+
+/** The other new references need `[peers]`, which has this level itself. */
+export function level7References(template: Template): readonly string[] {
+  if (template.references === undefined) return [];
+  const found = /(?<!\$)\$\{(instance:(?:name|number)(?=\})|services:[\w/-]+\.peers(?=:))/.exec(JSON.stringify(template))?.[1];
+  return found === undefined ? [] : [`\${${found}}`];
 }
 
 export const level7Signal = ({ stop: { signal } }: Template): readonly string[] =>
@@ -52,6 +60,7 @@ export const needsLevel7Agent = (template: Template): boolean =>
   mountsApplicationVolume(template) ||
   privatePortsOf(template, false).length > 0 ||
   level7Names(template).length > 0 ||
+  level7References(template).length > 0 ||
   level7Signal(template).length > 0 ||
   hasManyVolumes(template) ||
   agentKeys.some((key) => isSet(key, { template }));

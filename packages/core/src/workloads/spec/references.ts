@@ -1,38 +1,66 @@
 /**
- * `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`: what the node fills in at each start. They count only in a
- * template with `references`, because earlier releases passed such text on as it was.
+ * `${ports:…}`, `${volumes:…}`, `${instance:…}`, `${peers:…}` and `${services:…}`: what the node fills in at each start. They count
+ * only in a template with `references`, because earlier releases passed such text on as it was.
  */
 import { seenName, writtenName } from "./bindings.ts";
 import type { Template } from "./spec.ts";
 
+const namedForm = String.raw`(?:services:[a-z][a-z0-9-]{0,39}/|(?:ports?|volumes?|services?|instance):)[A-Za-z][\w.-]{0,100}`;
+const choiceForm = String.raw`instance:founder\?[^{}$:]{0,100}:[^{}$]{0,100}`;
+const listForm = String.raw`(?:services:[\w/-]{1,100}\.)?peers:(?=[^{}$]{0,200}<(?:name|number|address)>)[^{}$]{1,300}`;
+
 /** What stands between the braces. A shell's `${ports:-80}` and `${services:0:3}` have no such form. */
-export const referenceForm = String.raw`(?:services:[a-z][a-z0-9-]{0,39}/|(?:ports?|volumes?|services?|instance):)[A-Za-z][\w.-]{0,100}`;
+export const referenceForm = `(?:${namedForm}|${choiceForm}|${listForm})`;
+
+/** How a list of peers is written: each as `item`, with `<name>`, `<number>` and `<address>` filled in. */
+export interface PeerList {
+  readonly item: string;
+  readonly separator: string;
+}
+
+const instanceNames = ["host", "folder", "name", "number", "address"] as const;
 
 export type Reference =
   | { readonly kind: "ports" | "volumes"; readonly name: string }
-  | { readonly kind: "instance"; readonly name: "host" | "folder" }
+  | { readonly kind: "instance"; readonly name: (typeof instanceNames)[number] }
+  | { readonly kind: "instance"; readonly name: "founder"; readonly ifFounder: string; readonly otherwise: string }
+  | { readonly kind: "peers"; readonly name: "own"; readonly list: PeerList }
+  | { readonly kind: "services"; readonly name: string; readonly part: "peers"; readonly list: PeerList }
   | { readonly kind: "services"; readonly name: string; readonly part: "address" | "host" | "port"; readonly port?: string };
 
 export function parseReference(inner: string): Reference | null {
   const [kind, name = ""] = inner.split(":");
   if (kind === "ports" || kind === "volumes") return { kind, name };
-  if (kind === "instance") return name === "host" || name === "folder" ? { kind, name } : null;
+  if (kind === "instance") return parseInstanceReference(inner.slice("instance:".length));
+  const [, listed, item, separator = ","] = /^(?:services:([^.]+)\.)?peers:(.+?)(?:\|([^|]*))?$/s.exec(inner) ?? [];
+  if (item !== undefined) {
+    const list = { item, separator };
+    return listed === undefined ? { kind: "peers", name: "own", list } : { kind: "services", name: listed, part: "peers", list };
+  }
   const [, service, part, port] = /^services:([^.]+)(?:\.(host|port)|\.ports\.([a-z][a-z0-9-]*))?$/.exec(inner) ?? [];
   if (service === undefined) return null;
   if (port !== undefined) return { kind: "services", name: service, part: "port", port };
   return { kind: "services", name: service, part: part === "host" || part === "port" ? part : "address" };
 }
 
+function parseInstanceReference(text: string): Reference | null {
+  const [, ifFounder, otherwise = ""] = /^founder\?([^:]*):(.*)$/s.exec(text) ?? [];
+  if (ifFounder !== undefined) return { kind: "instance", name: "founder", ifFounder, otherwise };
+  const name = instanceNames.find((each) => each === text);
+  return name === undefined ? null : { kind: "instance", name };
+}
+
 /** The names that a reference of each kind may have. */
 export function namesIn(template: Template): Record<Reference["kind"], readonly string[]> {
-  const { kind, ports, volumes, uses = [], hostAliases = {} } = template;
+  const { kind, ports, volumes, peers, uses = [], hostAliases = {} } = template;
   const used = uses.flatMap((id) => [writtenName(template, "uses", id), seenName(template, id)]);
   return {
     ports: ports.map(({ name }) => name),
     volumes: volumes.map(({ name }) => name),
     // In a reference, a dot ends the service's name.
     services: [...new Set([...used, ...Object.keys(hostAliases).filter((alias) => !alias.includes("."))])],
-    instance: kind === "process" ? ["host", "folder"] : ["host"],
+    instance: ["host", ...(kind === "process" ? ["folder"] : []), "name", "number", ...(peers ? ["address", "founder"] : [])],
+    peers: peers ? ["own"] : [],
   };
 }
 

@@ -1,7 +1,8 @@
 /** All that a template asks of a node besides room, as members put it into a call for bids. */
 import { level6AgentKeys } from "./level6-template.ts";
-import { level7Names, level7Signal, level7Volumes } from "./level7.ts";
+import { level7Names, level7References, level7Signal, level7Volumes } from "./level7.ts";
 import { listNeeds, scopedNamesNeed } from "./needs.ts";
+import { needsPeerAddress, peerAddressNeed } from "./peers.ts";
 import type { Template } from "./spec.ts";
 import { mountsApplicationVolume } from "./storage.ts";
 import { listLimitKeys } from "./limits.ts";
@@ -14,6 +15,10 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...level7Volumes(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
+  if (template.peers !== undefined) levelNeeds.push("level-7:[peers]");
+  if (template.stop.before !== undefined) levelNeeds.push("level-7:stop.before");
+  levelNeeds.push(...level7References(template).map((key) => `level-7:${key}`));
+  if (needsPeerAddress(template)) levelNeeds.push(`${peerAddressNeed}:${template.kind}`);
   const { networks, extraHosts, nameservers } = template.container ?? {};
   if (networks !== undefined) levelNeeds.push("level-7:networks");
   if (extraHosts !== undefined) levelNeeds.push("level-7:extra_hosts");

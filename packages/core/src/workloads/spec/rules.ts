@@ -18,6 +18,7 @@ import { isSingleton, needsLease } from "./lease.ts";
 import { portKey } from "./needs.ts";
 import { networkFaults } from "./network.ts";
 import { isFileName, pathFaults } from "./path-rules.ts";
+import { peerFaults } from "./peers.ts";
 import { privateNetworkFaults } from "./private-network.ts";
 import { requiredCapabilities } from "./required-capabilities.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
@@ -68,6 +69,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     ...volumeFaults(spec),
     ...networkFaults(spec),
     ...privateNetworkFaults(spec),
+    ...peerFaults(spec),
     ...templateFaults.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
   ];
 }

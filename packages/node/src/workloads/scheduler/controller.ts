@@ -27,6 +27,7 @@ import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
 import { workloadsOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { rosters } from "@aether/core/internal/workloads/roster/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { parentOf, volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -75,6 +76,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
     workloads,
     placements,
     successors,
+    rosters,
     volumes,
     volumeJobs,
     vmSnapshots,
@@ -152,7 +154,7 @@ class Scheduler implements Reconciler {
     const moved = moves.flatMap((row) => (row.phase === "aborted" || row.phase === "discarding" ? row.volumes : []));
     const placed = changed(placements);
     const stored = [...changed(volumes), ...moved.map(({ id }) => id)];
-    this.#mark(placed.map(workloadOf));
+    this.#mark([...placed.map(workloadOf), ...changed(rosters)]);
     this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].flatMap((id) => workloadsOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
     this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));

@@ -45,6 +45,9 @@ export const samples = [
   events.PlacementMoveRequested.of(id, {}),
   events.PlacementCarriedOver.of(id, { revision: 3, run: 3 }),
   events.PlacementLinesKept.of(id, { lines: ["starting", "cannot log in with ***"] }),
+  events.PlacementAdmitted.of(id, {
+    admission: { slots: [0, 1, 2], isFounder: false, hook: { kind: "join", slot: 2, orderedAt: 1_795_261_500_000 } },
+  }),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
   events.PlacementFenced.of(id, {}),

@@ -77,6 +77,23 @@ const stopKeys = {
     stored: field("graceMs", between(0, 3_600_000)),
     tenants: free,
   },
+  before: {
+    ...key(
+      is.command,
+      '"admin step-down"',
+      "none",
+      "A [hook](../guides/delivery/clustered-software.md#before-a-stop) that runs inside the instance before an ordered stop or restart.",
+    ),
+    stored: field("before", optional(Words)),
+    tenants: free,
+    level: 7,
+  },
+  hook_timeout: {
+    ...key(is.duration(100, 3_600_000), '"2m"', "30 s", "Then the hook is killed, and the stop goes on."),
+    stored: field("hookTimeoutMs", optional(between(100, 3_600_000))),
+    tenants: free,
+    level: 7,
+  },
 } satisfies WorkloadKeys;
 
 export const stopSection = {

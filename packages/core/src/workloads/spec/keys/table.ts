@@ -13,6 +13,7 @@ import { containerKeys, containerSections } from "./container.ts";
 import { filesSection, mountsSection, volumeMountsSection, volumesSection } from "./data.ts";
 import { initSection, restartSection, stopSection } from "./lifecycle.ts";
 import { machineKeys, machineSections } from "./machine.ts";
+import { peersSection } from "./peers.ts";
 import { constraintsSection, portsSection } from "./placing.ts";
 import { placingKeys, runKeys } from "./run.ts";
 
@@ -35,6 +36,7 @@ export const sections = {
   readiness: readinessSection,
   restart: restartSection,
   stop: stopSection,
+  peers: peersSection,
   constraints: constraintsSection,
   network,
   ...otherMachineSections,

@@ -14,6 +14,8 @@ import {
 } from "@aether/core/internal/delivery/discovery/endpoint";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import type { RosterRow } from "@aether/core/internal/workloads/roster/state";
+import { rostersInView } from "@aether/core/internal/workloads/roster/view-key";
 import { defaultNetwork, listCommonNetworks } from "@aether/core/internal/workloads/spec/container-networks";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { ApplicationNames, isNameThing } from "./application-names.ts";
@@ -37,7 +39,7 @@ export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** The endpoints of each service name, sorted by slot. */
   readonly #services = new Map<string, readonly Endpoint[]>();
-  /** The rows as they were broadcast, by "endpoint/ID", "service-address/ID", "app-service/ID" and "workload/ID". */
+  /** The rows as they were broadcast, by "endpoint/ID", "service-address/ID", "roster/ID", "app-service/ID" and "workload/ID". */
   readonly things = new Map<string, unknown>();
   #names = new ApplicationNames(this.things);
   #zone: Zone | undefined;
@@ -63,7 +65,8 @@ export class Directory {
   /** Applies a broadcast: `things` are new or changed rows, and with `whole` they replace all. Only the services that it changes are rebuilt. */
   take({ whole, things, removed }: Changes): void {
     if (whole) for (const known of [this.things, this.#services, this.#broadcast]) known.clear();
-    const isOfService = (thing: string): boolean => addressesInView.owns(thing) || isNameThing(thing);
+    const isOfService = (thing: string): boolean =>
+      addressesInView.owns(thing) || rostersInView.owns(thing) || isNameThing(thing);
     for (const thing of removed) if (isOfService(thing)) this.things.delete(thing);
     for (const [thing, row] of Object.entries(things)) if (isOfService(thing)) this.things.set(thing, row);
     if (whole || [...removed, ...Object.keys(things)].some(isOfService)) {
@@ -131,8 +134,20 @@ export class Directory {
   }
 
   #buildZone(services: ReadonlyMap<string, readonly Endpoint[]>): Zone {
-    const access = { isVisibleTo: this.#isVisibleTo, findPlaced: this.findPlaced };
-    return new Zone(services, (one) => this.#serves(one), this.#names, access);
+    const findPlaced = (service: string, slot: string) => this.findPlaced?.(service, slot) ?? this.#findPeer(service, slot);
+    return new Zone(services, (one) => this.#serves(one), this.#names, { isVisibleTo: this.#isVisibleTo, findPlaced });
+  }
+
+  rosterOf(service: string): RosterRow | undefined {
+    return this.things.get(rostersInView.key(service)) as RosterRow | undefined;
+  }
+
+  /** An instance of a service with `[peers]` has its name also while it is not ready. */
+  #findPeer(service: string, slot: string): Endpoint | undefined {
+    const { tenant, peers = [] } = this.rosterOf(service) ?? {};
+    const host = peers.find((peer) => String(peer.slot) === slot)?.host;
+    if (host === undefined) return undefined;
+    return endpointOf(`${service}.${slot}`, { node: "", pool: "", host, ports: [], ...(tenant !== undefined && { tenant }) });
   }
 
   #isVisibleTo = (tenant: string | null, endpoint: EndpointRow & { readonly service?: string }): boolean => {

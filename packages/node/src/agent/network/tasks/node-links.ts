@@ -3,6 +3,7 @@ import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkLink } from "@aether/core/internal/network/protocol/report";
 import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
+import { needsPeerAddress } from "@aether/core/internal/workloads/spec/peers";
 import { asksForInterface } from "@aether/core/internal/workloads/spec/private-network";
 import { privatePortsOf } from "@aether/core/internal/workloads/spec/private-ports";
 import type { View } from "../../ports.ts";
@@ -55,7 +56,7 @@ export class NodeLinks implements TaskLinks {
     if (hasRouter && this.#addressOf(task) !== undefined) return undefined;
     // Such a guest gets its address with the placement that the migration's commit makes.
     if (task.incoming !== undefined && this.#linkOf(task) === "host") return undefined;
-    const mustHaveInterface = asksForInterface(task.template) || task.incoming !== undefined;
+    const mustHaveInterface = asksForInterface(task.template) || needsPeerAddress(task.template) || task.incoming !== undefined;
     const isEnforcing = network.settings?.mode === "enforcing";
     if (hasRouter) {
       const message = "it waits for its private address; see: aether network";
@@ -156,7 +157,7 @@ export class NodeLinks implements TaskLinks {
     if (incoming !== undefined) return incoming.machine.link ?? "host";
     if (template.container?.hostNetwork === true) return "host";
     const ownLink = template.kind === "vm" ? "tap" : "veth";
-    if (asksForInterface(template)) return ownLink;
+    if (asksForInterface(template) || needsPeerAddress(template)) return ownLink;
     if (this.#options.network.settings?.mode !== "enforcing" || template.kind === "process") return "host";
     const isInVlan = vlan !== null && Boolean(process.env["AETHER_UPLINK"]);
     const hasFixedNetwork = template.vm?.engine === "firecracker" || Boolean(process.env["AETHER_VM_NETWORK"]);

@@ -17,6 +17,7 @@ import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
 import { LastLinesReader } from "./last-lines.ts";
 import { loadAhead, type LoadSources } from "./load-ahead.ts";
+import { atPeerAddress, hasPeerLoopback, inspectPeerData, withPeers } from "./peers.ts";
 import type { PortHolds } from "./port-holds.ts";
 import { listVolumePaths, withStablePaths } from "./process-paths.ts";
 import { rewriteFile } from "./rewrite-file.ts";
@@ -27,8 +28,9 @@ import { attachVolumes, deleteVolume, discardNewVolumes, type VolumeSources } fr
 
 interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets">, Pick<WorkPorts, "linksOf"> {
   readonly node: string;
+  readonly origin?: string;
   readonly store: TaskStore;
-  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
+  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "directory" | "drain" | "release">;
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
   readonly holds?: PortHolds;
@@ -69,12 +71,14 @@ export class Resources {
     await this.#sources.evictSquatters?.(template);
     const host = await this.#sources.address();
     const links = await this.#sources.linksOf?.({ ...assignment, host });
-    const ports = await this.ports.assign(id, links?.nodeTemplateOf(assignment) ?? template, {}, assignment);
+    const place = atPeerAddress(this.#sources, assignment, host) ?? {
+      host,
+      ports: await this.ports.assign(id, links?.nodeTemplateOf(assignment) ?? template, {}, assignment),
+    };
     const task: Task = {
       ...assignment,
       ...this.#sources.store.placeOf(id),
-      host,
-      ports,
+      ...place,
       artifacts,
       volumes,
       ...(account && { account }),
@@ -95,6 +99,8 @@ export class Resources {
 
   loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#sources, id, order, signal);
   awaitedService = (task: Task): string | undefined => this.#sources.names.awaitedBy(task);
+  inspectPeerData = async (task: Task) => inspectPeerData(task.template, await attachVolumes(this.#sources, task));
+  withPeers = (task: Task, slot: string): Task => withPeers(this.#sources, task, slot);
   claimVolumes = (task: Task): Promise<Task["volumes"]> => attachVolumes(this.#sources, task);
   discardNewVolumes = (assignment: Assignment): Promise<void> => discardNewVolumes(this.#sources, assignment);
 
@@ -109,12 +115,12 @@ export class Resources {
     const task = (await links?.renew(stored)) ?? stored;
     const onNode = links?.nodeTemplateOf(task, task.network?.link ?? "host") ?? task.template;
     await this.#sources.evictSquatters?.(task.template);
-    const renewed = {
-      ...(await this.#sources.names.attach(task)),
+    const named = await this.#sources.names.attach(task);
+    const place = atPeerAddress(this.#sources, task, host) ?? {
       host,
       ports: await this.ports.assign(task.id, onNode, task.ports, task),
-      volumes: await attachVolumes(this.#sources, task),
     };
+    const renewed = this.withPeers({ ...named, ...place, volumes: await attachVolumes(this.#sources, task) }, task.slot);
     await this.#sources.privatePorts?.beforeStart(renewed);
     return renewed;
   }
@@ -173,7 +179,7 @@ export class Resources {
 
   async release(id: string, task?: Task): Promise<void> {
     if (task?.network !== undefined) await (await this.#sources.linksOf?.(task))?.release(task);
-    if (task !== undefined) await this.ports.hold(task, task.ports);
+    if (task !== undefined && !hasPeerLoopback(task, task.host)) await this.ports.hold(task, task.ports);
     this.ports.release(id);
     this.#sources.names.release(id);
     this.#sources.privatePorts?.release(id);

@@ -59,3 +59,24 @@ it("a container gets what holds inside it", () => {
 it("a port that the service lacks fails the start by name", () => {
   expect(() => fillText(taskOf({ references: true }), "${services:db.ports.web}")).toThrow("the service db has no port web");
 });
+
+const peerOf = (number: string) => ({ name: `etcd-${number}`, number, address: `etcd.${number}.instance.aether` });
+
+it.each([
+  ["${instance:name} ${instance:number} ${instance:address}", "etcd-1 1 etcd.1.instance.aether"],
+  ["${instance:founder?new:existing}${instance:founder?--bootstrap:}", "existing"],
+  [
+    "${peers:<name>=http://<address>:2380}",
+    "etcd-0=http://etcd.0.instance.aether:2380,etcd-1=http://etcd.1.instance.aether:2380",
+  ],
+  ["${peers:server.<number>|\n}", "server.0\nserver.1"],
+  ["${services:db.peers:<address>:2379| }", "etcd.7.instance.aether:2379"],
+  ["${peers:-none} $${peers:<name>}", "${peers:-none} ${peers:<name>}"],
+])("a member of a group gets %j as %j", (text, value) => {
+  const task = {
+    ...taskOf({ references: true, peers: { start: "together", hookTimeoutMs: 1_000 } }),
+    group: { self: peerOf("1"), isFounder: false, peers: [peerOf("0"), peerOf("1")] },
+    servicePeers: { db: [peerOf("7")] },
+  };
+  expect(filled(task, text)).toEqual([value, value]);
+});

@@ -1,4 +1,4 @@
-/** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`, as the instance sees them. */
+/** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}`, `${peers:…}` and `${services:…}`, as the instance sees them. */
 import { isIPv6 } from "node:net";
 import { referencedService } from "@aether/core/internal/workloads/spec/bindings";
 import {
@@ -6,10 +6,11 @@ import {
   fillInText,
   parseReference,
   resolves,
+  type PeerList,
   type Reference,
 } from "@aether/core/internal/workloads/spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
-import type { Task } from "./runtime.ts";
+import type { PeerIdentity, Task } from "./runtime.ts";
 import { atOwnAddress } from "./own-interface.ts";
 
 /** Fills in the references. Use it for the commands of the spec, never for one that an operator types. */
@@ -34,19 +35,55 @@ function resolveReference(task: Task, inner: string, rest: string): string {
     case "volumes":
       return isProcess ? volumePathOf(task, reference.name) : (template.volumes.find(named)?.path ?? "");
     case "instance":
-      if (reference.name === "folder") return homeOf(task);
-      // A container or machine cannot listen on the node's address.
-      return isProcess ? hostBefore(atOwnAddress(task).host, rest) : "0.0.0.0";
+      return instanceValue(task, reference, rest);
+    case "peers":
+      return formatPeers(groupOf(task).peers, reference.list);
     case "services":
       return serviceValue(task, reference, rest);
   }
 }
 
+function instanceValue(task: Task, reference: Reference & { kind: "instance" }, rest: string): string {
+  switch (reference.name) {
+    case "folder":
+      return homeOf(task);
+    case "host":
+      // A container or machine cannot listen on the node's address.
+      return task.template.kind === "process" ? hostBefore(atOwnAddress(task).host, rest) : "0.0.0.0";
+    case "name":
+      return task.group?.self.name ?? `${task.scope ?? task.workload}-${task.slot}`;
+    case "number":
+      return task.group?.self.number ?? task.slot;
+    case "address":
+      return groupOf(task).self.address;
+    case "founder":
+      return groupOf(task).isFounder ? reference.ifFounder : reference.otherwise;
+  }
+}
+
+function groupOf({ group }: Task): NonNullable<Task["group"]> {
+  if (group === undefined) throw new Error("the instance has not been admitted to its group yet");
+  return group;
+}
+
+const formatPeers = (peers: readonly PeerIdentity[], { item, separator }: PeerList): string =>
+  peers
+    .map((peer) => item.replaceAll(/<(name|number|address)>/g, (_text, field: keyof PeerIdentity) => peer[field]))
+    .join(separator);
+
 /** An IPv6 address needs brackets before a port. */
 const hostBefore = (host: string, rest: string): string => (isIPv6(host) && /^:[\d$]/.test(rest) ? `[${host}]` : host);
 
-function serviceValue(task: Task, { name, part, port: portName }: Reference & { kind: "services" }, rest: string): string {
-  const address = task.serviceAddresses?.[referencedService(task.template, name) ?? name];
+function serviceValue(task: Task, reference: Reference & { kind: "services" }, rest: string): string {
+  const { name } = reference;
+  const id = referencedService(task.template, name) ?? name;
+  if (reference.part === "peers") {
+    const peers = task.servicePeers?.[id];
+    if (peers === undefined) throw new Error(`the service ${name} lists no peers; give it the section [peers]`);
+    return formatPeers(peers, reference.list);
+  }
+  const { part, port: portName } = reference;
+  const address = task.serviceAddresses?.[id];
   if (address === undefined) throw new Error(`the service ${name} has no address; see: aether service list`);
   const { host, ports } = address;
   if (part === "host") return hostBefore(host, rest);

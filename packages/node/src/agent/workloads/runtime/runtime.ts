@@ -49,6 +49,17 @@ export interface Task extends NodeAssignment {
   readonly serviceAddresses?: Readonly<Record<string, ServiceAddress>>;
   /** For its /etc/hosts: the address of each short name. */
   readonly hosts?: Readonly<Record<string, string>>;
+  /** With `[peers]`: who it is and who its peers are, as of its latest start. */
+  readonly group?: { readonly self: PeerIdentity; readonly isFounder: boolean; readonly peers: readonly PeerIdentity[] };
+  /** The instances of each service with `[peers]` that it uses, as of its latest start. */
+  readonly servicePeers?: Readonly<Record<string, readonly PeerIdentity[]>>;
+}
+
+/** `address` is a host name or an IP address, and stays the same wherever the instance runs. */
+export interface PeerIdentity {
+  readonly name: string;
+  readonly number: string;
+  readonly address: string;
 }
 
 /** With the link "veth" or "tap" the task answers at `address`: see own-interface.ts. */

@@ -85,6 +85,13 @@ export interface TaskLinks {
   handoverOf(task: Task): Handover | undefined;
 }
 
+/** A command of the spec that runs inside the instance. `name` is for the log, such as "leave for db.2". */
+export interface HookCommand {
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly timeoutMs: number;
+}
+
 export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   /** The data folder was made on another machine, which may still run. */
   readonly isOtherMachine?: boolean;
@@ -110,6 +117,10 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     pathsOf?(task: Task): readonly VolumePaths[];
     /** A service that the task uses, while its start should wait for a healthy instance of that. */
     awaitedService?(task: Task): string | undefined;
+    /** What the volumes of a task with `[peers]` hold. */
+    inspectPeerData?(task: Task): Promise<NonNullable<PlacementReport["peerData"]>>;
+    /** The task with its present lists of peers, and with `${instance:…}` standing for the instance in this slot. */
+    withPeers?(task: Task, slot: string): Task;
     /** Resolves when other services have let go of the task, or `isOver`. */
     drain?(task: Task, isOver: () => boolean): Promise<void>;
     /** Before each start: the address may have changed, a port may be taken, and a boot unmounts volumes. */
@@ -142,6 +153,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
   /** One check: it rejects with the reason. `signal` ends it. */
   readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;
+  /** Resolves with how the hook has failed, such as "exited with code 1", or with null. `signal` ends it. Never rejects. */
+  readonly runHook?: (task: Task, hook: HookCommand, signal: AbortSignal) => Promise<string | null>;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

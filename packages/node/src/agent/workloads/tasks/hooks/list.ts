@@ -1,10 +1,12 @@
 /** The hooks of every task. A new feature is a file beside this one, and a line in the list. */
 import type { TaskContext } from "../task-context.ts";
 import { AttachedDisksHook } from "./attached-disks.ts";
+import { BeforeStopHook } from "./before-stop.ts";
 import { DrainHook } from "./drain.ts";
 import type { TaskHook } from "./hook.ts";
 import { LastLinesHook } from "./last-lines.ts";
 import { MigrationHook } from "./migration.ts";
+import { PeersHook } from "./peers.ts";
 import { AddressWaitHook, RunningLinkHook } from "./private-network.ts";
 import { SecretsHook } from "./secrets.ts";
 import { UsedServicesHook } from "./used-services.ts";
@@ -14,16 +16,20 @@ import { UsedServicesHook } from "./used-services.ts";
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
  * - disks before secrets, whose step is chosen again and again while their source is away;
  * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
+ * - used services and the private address before the peers, so that a group adds no member that cannot start yet;
  * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
- * - the last lines before the drain, so that a rollback shows them without waiting for connections.
+ * - the last lines before the drain, so that a rollback shows them without waiting for connections;
+ * - the spec's own hook before the drain, since a leader that hands over takes its clients along.
  */
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
   new AttachedDisksHook(context),
   new UsedServicesHook(context),
   new AddressWaitHook(context),
+  new PeersHook(context),
   new SecretsHook(context),
   new RunningLinkHook(context),
   new LastLinesHook(context),
+  new BeforeStopHook(context),
   new DrainHook(context),
 ];

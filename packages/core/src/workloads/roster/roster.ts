@@ -1,0 +1,16 @@
+/**
+ * The noun `roster` (docs/internals/workloads/peers.md). The scheduler keeps it. No backup holds it: a lost roster is made again from the
+ * volumes.
+ */
+import { defineNoun } from "../../kernel/noun.ts";
+import { rosterEvents, RosterSet } from "./events.ts";
+import { evolveRoster, rosters } from "./state.ts";
+import { rostersInView } from "./view-key.ts";
+
+export const roster = defineNoun({
+  ...rosters,
+  events: rosterEvents,
+  commands: [],
+  evolve: evolveRoster,
+  view: { key: rostersInView, to: "all", broadcast: true, render: (row, level) => (level >= RosterSet.level ? row : undefined) },
+});

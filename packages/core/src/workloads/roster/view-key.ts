@@ -1,0 +1,4 @@
+import { viewKey } from "../../kernel/view-key.ts";
+import type { RosterRow } from "./state.ts";
+
+export const rostersInView = viewKey<RosterRow>("roster");
