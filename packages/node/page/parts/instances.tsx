@@ -46,6 +46,7 @@ export const Instances = ({ rows, empty, onNode = false, chosen, tools }: Instan
         </a>
       ),
       State: ({ state, health }) => <Status of={state === "running" && health === "unhealthy" ? health : state} />,
+      Role: ({ roles }) => roles?.join(", "),
       Node: ({ node }) => !onNode && <NodeLink name={node} />,
       Address: ({ address }) => address && <Address of={address} />,
       Restarts: ({ restarts }) => restarts > 0 && restarts,

@@ -34,11 +34,14 @@ export function statusText(instance: Reported): string {
   return (instance.state === "running" ? running[instance.health] : instance.state) + (cause === "" ? "" : `: ${cause}`);
 }
 
+export const roleColumn: Column<Pick<InstanceShown, "roles">> = { title: "ROLE", cell: ({ roles }) => roles?.join(", ") ?? "-" };
+
 export const instanceColumns = (rows: readonly InstanceShown[], paint: Paint): readonly Column<InstanceShown>[] => [
   { title: "INSTANCE", cell: nameCell(rows, ({ name }) => name), long: "cut" },
   { title: "NODE", cell: ({ node }) => node },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
   { title: "HEALTH", cell: ({ state, health }) => (state !== "running" || health === "unchecked" ? "-" : health), spare: 1 },
+  ...(rows.some(({ roles }) => roles !== undefined) ? [roleColumn] : []),
   { title: "RESTARTS", cell: ({ restarts }) => String(restarts), right: true, spare: 2 },
   { title: "SINCE", cell: ({ since }) => ageText(since), right: true, spare: 3 },
   { title: "ADDRESS", cell: ({ address }) => address ?? "-" },

@@ -2,9 +2,11 @@
 import { addressText } from "@aether/core/internal/kernel/address";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { ServiceShown, ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
+import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
+import { roleColumn } from "../../base/placement/text.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
@@ -29,10 +31,11 @@ const columns = (rows: readonly ServiceSummary[]): readonly Column<ServiceSummar
   { title: "PORTS", cell: ({ ports }) => portsText(ports), long: "wrap" },
 ];
 
-const instanceColumns: readonly Column<Instance>[] = [
+const instanceColumns = (service: ServiceShown): readonly Column<Instance>[] => [
   { title: "DNS NAME", cell: ({ dnsName }) => dnsName },
   { title: "NODE", cell: ({ node }) => node },
   { title: "STATE", cell: ({ state }) => state },
+  ...(service.roles === undefined ? [] : [roleColumn]),
   { title: "ADDRESS", cell: ({ host, ports }) => (host === null ? "-" : addressText({ host, port: ports[0]?.port ?? 0 })) },
   { title: "PORTS", cell: ({ ports }) => portsText(ports), wide: true },
 ];
@@ -67,11 +70,18 @@ export const show = withServices(async (api, call, shell) => {
   const facts = factLines({
     service: service.dnsName,
     ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),
+    ...(service.roles !== undefined && { roles: Object.values(service.roles).join(", ") }),
     ...(service.tenant !== null && { tenant: service.tenant }),
     pool: service.pool,
     ports: portsText(service.ports),
   });
-  const table = renderTable(instanceColumns, service.instances, call.output === "wide", shell.columns).trimEnd();
+  const table = renderTable(instanceColumns(service), service.instances, call.output === "wide", shell.columns).trimEnd();
+  const primaries = service.instances.filter(({ roles }) => roles?.includes(primaryRole));
+  const claimants = primaries.map((one) => one.name).join(" and ");
+  if (primaries.length > 1)
+    shell.err(
+      `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${name}\n`,
+    );
   printResult(
     call,
     shell,

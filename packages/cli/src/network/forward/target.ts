@@ -4,12 +4,13 @@ import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { forwardFeatureLevel } from "@aether/core/internal/workloads/exec/forward";
 import type { ForwardRequest } from "@aether/core/internal/workloads/exec/routes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { primaryRole, roleNamesOf } from "@aether/core/internal/workloads/spec/roles";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { typedArgument, type Invocation } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { parseTarget, readTarget, selectPlacements } from "../../workloads/exec/instances.ts";
 import { openStream, type Stream } from "../../workloads/exec/stream.ts";
@@ -26,6 +27,7 @@ interface Choice {
 const waitMs = 30_000;
 const pauseMinMs = 250;
 const pauseMaxMs = 2_000;
+const rolePollMs = 1_000;
 /** Each opening costs up to three TLS handshakes, so a pool that starts takes turns. */
 const openingsMax = 8;
 
@@ -37,6 +39,9 @@ export class ForwardTarget {
   readonly #shell: Shell;
   readonly #note: (text: string) => void;
   readonly #queue: (() => void)[] = [];
+  /** With `--role`: the open streams, and the placement of each. */
+  readonly #streams = new Map<Stream, string>();
+  #isFollowingRole = false;
   #openings = 0;
   #lookup: Promise<Choice> | undefined;
   #current: InstanceShown | undefined;
@@ -69,7 +74,9 @@ export class ForwardTarget {
         return await this.#inTurn(async () => {
           if (!isWanted()) return null;
           const choice = await this.#choose();
-          return openStream(choice.context, choice.instance, requestOf(choice, this.#portOf(choice, remote)));
+          const stream = await openStream(choice.context, choice.instance, requestOf(choice, this.#portOf(choice, remote)));
+          if (this.#call.text("role") !== undefined) this.#closeWithRole(stream, choice.instance.placement);
+          return stream;
         });
       } catch (error) {
         if (!(error instanceof Failure) || isDenied(error) || performance.now() > until) throw error;
@@ -77,6 +84,26 @@ export class ForwardTarget {
         await sleep(backoffMs(pauseMinMs, failures, pauseMaxMs));
       }
     }
+  }
+
+  #closeWithRole(stream: Stream, placement: string): void {
+    this.#streams.set(stream, placement);
+    void stream.end.closed.then(() => this.#streams.delete(stream));
+    if (!this.#isFollowingRole) void this.#followRole();
+  }
+
+  /** Ends the connections of an instance that has lost the role. A look-up that fails changes nothing. */
+  async #followRole(): Promise<void> {
+    this.#isFollowingRole = true;
+    while (this.#streams.size > 0) {
+      await sleep(rolePollMs);
+      await this.#choose().catch(() => undefined);
+    }
+    this.#isFollowingRole = false;
+  }
+
+  #closeAllBut(holders: readonly InstanceShown[]): void {
+    for (const [stream, placement] of this.#streams) if (holders.every((one) => one.placement !== placement)) stream.end.abort();
   }
 
   #portOf({ ports }: Choice, remote: PortMapping["remote"]): DeclaredPort {
@@ -109,7 +136,10 @@ export class ForwardTarget {
       const api = withStaleReads(connection.api, this.#shell);
       const previous = this.#current;
       const workload = await readTarget(api, name, { err: this.#note });
-      const instance = chooseInstance(workload, given, previous?.placement);
+      const role = this.#call.text("role");
+      if (role !== undefined) this.#closeAllBut(listHolders(workload, role));
+      const instance =
+        role === undefined ? chooseInstance(workload, given, previous?.placement) : chooseHolder(workload, role, given);
       if (previous !== undefined && previous.placement !== instance.placement)
         this.#note(`new connections go to ${instance.name} on ${instance.node}\n`);
       this.#current = instance;
@@ -140,4 +170,29 @@ function chooseInstance(workload: WorkloadShown, given: string | undefined, prev
   }
   if (given !== undefined) return running;
   throw new Failure(exit.notReady, `no instance of ${workload.name} is ready`, `to reach one anyway, name it: ${running.name}`);
+}
+
+/** Of two instances that claim to be the primary, neither counts. */
+function listHolders({ instances }: WorkloadShown, role: string): readonly InstanceShown[] {
+  const claimants = instances.filter(({ roles }) => roles?.includes(role));
+  return role === primaryRole && claimants.length > 1 ? [] : claimants;
+}
+
+function chooseHolder(workload: WorkloadShown, role: string, given: string | undefined): InstanceShown {
+  const { name, spec } = workload;
+  if (given !== undefined) throw usage("--role chooses the instance", "leave out the instance, or --role");
+  const roles = roleNamesOf(spec.template);
+  if (!roles.includes(role))
+    throw new Failure(
+      exit.notFound,
+      `${name} has no role ${role}`,
+      roles.length === 0 ? "leave out --role" : `write ${roles.join(" or ")}`,
+    );
+  const [holder] = listHolders(workload, role);
+  if (holder !== undefined) return holder;
+  const isDisputed = workload.instances.some((instance) => instance.roles?.includes(role));
+  const message = isDisputed
+    ? `several instances of ${name} claim the role ${role}`
+    : `no instance of ${name} has the role ${role}`;
+  throw new Failure(exit.notReady, message, `aether service show ${name}`);
 }

@@ -1,6 +1,7 @@
 /** Secrets and services that a file names, and that the cluster lacks. They may come later, so this only warns. */
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { roleAddressName, roleNamesOf } from "@aether/core/internal/workloads/spec/roles";
 import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -60,7 +61,9 @@ async function unknownSecrets(
 async function unknownServices(api: Api, all: readonly Named[], tenant?: string): Promise<readonly string[]> {
   // On one of its `networks` a container is reached at any port.
   const isReached = ({ ports, container }: WorkloadSpec["template"]) => ports.length > 0 || container?.networks !== undefined;
-  const own = all.filter(({ spec }) => spec.type !== "job" && isReached(spec.template)).map(({ name }) => name);
+  const own = all
+    .filter(({ spec }) => spec.type !== "job" && isReached(spec.template))
+    .flatMap(({ name, spec }) => [name, ...roleNamesOf(spec.template).map((role) => roleAddressName(name, role))]);
   const wanted = all.flatMap(({ name: user, spec }) =>
     (spec.template.uses ?? []).flatMap((used) => (own.includes(used) ? [] : { user, used })),
   );
@@ -81,7 +84,8 @@ async function unknownServices(api: Api, all: readonly Named[], tenant?: string)
   ]);
   if (workloads === null) return [];
   const visible = [...(released?.items ?? []), ...workloads.items].filter((one) => tenant === undefined || one.tenant === tenant);
-  const known = [...own, ...visible.flatMap((one) => [one.name, nameInApplication(one)])];
+  const ofRoles = workloads.items.filter((one) => visible.includes(one)).flatMap(({ roles = {} }) => Object.values(roles));
+  const known = [...own, ...ofRoles, ...visible.flatMap((one) => [one.name, nameInApplication(one)])];
   // The cluster itself refuses a full name that leads nowhere.
   return wanted
     .filter(({ used }) => !known.includes(used) && !used.includes("/"))

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { bindSpec, earlierId, scopesFeatureLevel, type Scope } from "../../workloads/names/bind.ts";
 import { keptNamesIn } from "../../workloads/names/kept.ts";
 import { scopedNamesIn, shortNameField, shortNameOf } from "../../workloads/names/names.ts";
+import { roleNamesOf } from "../../workloads/spec/roles.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
@@ -38,10 +39,11 @@ export function bindBlueprint(world: World, actor: Identity, command: Deploy): B
   const templates = [...ids.values()].flatMap(ownTemplatesOf);
   const peerGroupOf = (written: string): string =>
     earlierId(templates, "peer_group", written) ?? choosePeerGroup(world, request, written);
+  const roles = new Map(command.services.map(({ name, content }) => [idOf(name), roleNamesOf(content.spec.template)]));
   const scopeOf = (name: string): Scope => ({
     tenant: request.tenant,
     earlier: [...ownTemplatesOf(idOf(name)), ...templates],
-    application: { name: command.id, ids, declared: name, peerGroupOf },
+    application: { name: command.id, ids, declared: name, roles, peerGroupOf },
   });
 
   const boundServices: BoundService[] = [];

@@ -20,6 +20,7 @@ import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
 import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts";
 import { grantedAccess } from "../../workloads/host-grant/state.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -28,7 +29,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const shortSide = sides.running.find(({ ready, size }) => ready.length < size);
   const routes = sides.running[0]?.release.routes ?? [];
   const jobs = jobsOf(world, service.row).map((job) => showJob(world, job, now));
-  const uses = [...new Set(sides.running.flatMap(({ release }) => release.spec.template.uses ?? []))];
+  const uses = [...new Set(sides.running.flatMap(({ release }) => listUsedServices(release.spec.template)))];
   const failing = shortSide && findServiceFailure(world, sides.running);
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
   const hostAccess = grantedAccess(world, application, tenant);
@@ -95,11 +96,7 @@ function serviceState({ row }: Service, isDeploying: boolean, lacksInstances: bo
 
 function showJob(world: World, job: Workload, now: number): JobShown {
   const { name, state, outcome, nextRunAt, overdueSince = null } = summariseWorkload(world, job, now);
-  const {
-    schedule,
-    before = [],
-    template: { uses },
-  } = job.row.spec;
+  const { schedule, before = [], template } = job.row.spec;
   const changesWith = job.row.staged?.deployments ?? [];
   return {
     name,
@@ -111,7 +108,7 @@ function showJob(world: World, job: Workload, now: number): JobShown {
     nextRunAt,
     overdueSince,
     changesWith,
-    ...(uses && { uses }),
+    ...(template.uses && { uses: listUsedServices(template) }),
   };
 }
 

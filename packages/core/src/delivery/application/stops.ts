@@ -20,6 +20,7 @@ import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.t
 import { isBusy, jobsOf } from "./jobs.ts";
 import { computeSides, type Side, type Sides } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
 
 export interface StopInTheWay {
   readonly waitsFor: string;
@@ -135,7 +136,7 @@ function isUp(world: World, { workload, ready, size }: Side): boolean {
   return ready.filter(({ row }) => row.run === run).length >= size;
 }
 
-export const usedIdsOf = (spec: WorkloadSpec): readonly string[] => spec.template.uses ?? [];
+export const usedIdsOf = (spec: WorkloadSpec): readonly string[] => listUsedServices(spec.template);
 
 /** Whether `user` needs `used`, and `used` does not need `user` in turn. */
 const comesAfter = (world: World, user: Service, used: Service): boolean =>

@@ -6,6 +6,7 @@ import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { anyHost, isHttp } from "../routing/spec.ts";
 import type { sharedKinds } from "./commands.ts";
 import type { Copy, Part } from "./parts.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
 
 export interface Sharing {
   readonly key: string;
@@ -51,7 +52,7 @@ export function listResources(world: World, part: Part): readonly Resource[] {
   const group = template.container?.peerGroup;
   const writers = template.volumes.flatMap(({ from }) => from?.split(".", 1) ?? []);
   return [
-    ...[part.id, ...(template.uses ?? []), ...writers].map((id) => service(world, id)),
+    ...[part.id, ...listUsedServices(template), ...writers].map((id) => service(world, id)),
     ...secrets.map((path) => resource("secret", path, inTenant(path, tenant))),
     ...hostsOf(part).map((host) => resource("host", host)),
     ...(repository === undefined ? [] : [resource("repository", repository)]),

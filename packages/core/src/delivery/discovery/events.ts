@@ -4,6 +4,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { HostName } from "../../workloads/spec/container.ts";
 import { PeerGroup } from "../../workloads/spec/keys/container.ts";
+import { rolesMax } from "../../workloads/spec/roles.ts";
 import { Ipv4, Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
@@ -51,12 +52,20 @@ const Check = Schema.Struct({
   headers: Schema.optionalKey(Schema.Record(Schema.String, text(4_096))),
 });
 
+const Side = Schema.Struct({
+  workload: Name,
+  weight: between(0, 10_000),
+  check: Schema.optionalKey(Check),
+  /** The checks that the nodes of its callers make at all times. Feature level 7. */
+  roles: Schema.optionalKey(listOf(Schema.Struct({ name: Name, check: Check }), rolesMax)),
+});
+
 export const AddressFields = Schema.Struct({
   tenant: Schema.optionalKey(Name),
   /** `port` leads to the instances' port of that name. `isFixed`: instances have the same number on their nodes. */
   ports: listOf(Schema.Struct({ ...port, isFixed: Schema.Boolean }), 96),
   /** The workloads whose endpoints get connections, the stable release first. Weights add up to 10,000. */
-  sides: listOf(Schema.Struct({ workload: Name, weight: between(0, 10_000), check: Schema.optionalKey(Check) }), 2),
+  sides: listOf(Side, 2),
   hasContainers: Schema.Boolean,
   /** How long an instance that leaves may keep its connections. */
   drainMs: Index,

@@ -22,6 +22,8 @@ import { clusterDomain, instanceName, serviceName } from "./naming.ts";
 import { endpoints, feeds, reportedEndpoint, type FeedRow } from "./state.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
+import { rolesField } from "../../workloads/placement/roles.ts";
+import { roleAddressName, type Role } from "../../workloads/spec/roles.ts";
 
 const summary = {
   name: Schema.String,
@@ -34,6 +36,8 @@ const summary = {
   ports: Schema.Array(Schema.Struct({ name: Schema.String, protocol: Schema.String, port: Schema.NullOr(Count) })),
   /** "NAME:PORT" for each port: the lasting address, for workloads that use the service. */
   addresses: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The name of each role's address, such as `db-primary`, by the role. From 0.7.0 on. */
+  roles: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
   /** Instances that DNS shows. */
   listed: Count,
 };
@@ -48,6 +52,8 @@ const ServiceInstance = Schema.Struct({
   state: Schema.Literals(["listed", "not-ready", "unconfirmed", "over-limit"]),
   host: Schema.NullOr(Schema.String),
   ports: EndpointFields.fields.ports,
+  /** The roles whose checks it passes on its own node. Absent if it has none. */
+  roles: Schema.optionalKey(Schema.Array(Schema.String)),
 });
 const ServiceShown = named("Service", Schema.Struct({ ...summary, instances: Schema.Array(ServiceInstance) }));
 export type ServiceShown = typeof ServiceShown.Type;
@@ -116,8 +122,12 @@ const summariseService = (world: World, { id, row: { spec } }: Workload): Servic
   pool: spec.constraints.pool,
   ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
   addresses: lastingPorts(spec.template.ports).map((port) => `${shortNameOf(world, spec.service ?? id)}:${port}`),
+  ...(spec.template.roles && { roles: nameRoleAddresses(shortNameOf(world, spec.service ?? id), spec.template.roles) }),
   listed: world.countBy(endpoints, "service", id),
 });
+
+const nameRoleAddresses = (service: string, roles: readonly Role[]): Record<string, string> =>
+  Object.fromEntries(roles.map(({ name }) => [name, roleAddressName(service, name)]));
 
 function showInstance(world: World, { id, row }: Placement): typeof ServiceInstance.Type {
   const listed = world.get(endpoints, id)?.row;
@@ -133,6 +143,7 @@ function showInstance(world: World, { id, row }: Placement): typeof ServiceInsta
     state: listed === undefined ? unlisted : "listed",
     host,
     ports,
+    ...rolesField(row),
   };
 }
 

@@ -9,6 +9,7 @@ import { networksOf } from "../../workloads/spec/container-networks.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
 import { isServing, placements } from "../../workloads/placement/state.ts";
 import { toRemoteCheck } from "../../workloads/spec/checks.ts";
+import { withRoleAsReadiness } from "../../workloads/spec/roles.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -92,9 +93,14 @@ const publicHeaders = /^(?:host|accept(?:-\w+)?|user-agent|x-forwarded-\w+)$/i;
 const checkCharsMax = 512;
 
 function buildSide(workload: string, weight: number, { template }: WorkloadSpec): AddressRow["sides"][number] {
+  const roles = template.roles?.flatMap((role) => {
+    const ofRole = toRemoteCheck(withRoleAsReadiness(template, role));
+    return ofRole === undefined ? [] : { name: role.name, check: ofRole };
+  });
+  const side = { workload, weight, ...(roles && { roles }) };
   const check = toRemoteCheck(template);
-  if (check === undefined) return { workload, weight };
+  if (check === undefined) return side;
   const isPublic =
     JSON.stringify(check).length <= checkCharsMax && Object.keys(check.headers ?? {}).every((name) => publicHeaders.test(name));
-  return { workload, weight, check: isPublic ? check : { port: check.port, timeoutMs: check.timeoutMs } };
+  return { ...side, check: isPublic ? check : { port: check.port, timeoutMs: check.timeoutMs } };
 }

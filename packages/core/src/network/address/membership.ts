@@ -14,6 +14,7 @@ import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { groups, type Group } from "../policy/groups.ts";
 import { defaultNetwork, networksOf } from "../../workloads/spec/container-networks.ts";
 import type { Membership } from "./events.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
 
 /** An instance follows the template of its own revision. The groups are sorted, and lack that of its node. */
 export function groupsOf(world: World, { workload, revision }: Pick<PlacementRow, "workload" | "revision">): Membership {
@@ -26,7 +27,7 @@ export function groupsOf(world: World, { workload, revision }: Pick<PlacementRow
   const all = [
     ...homeGroups(world, workload, spec, template),
     ...(spec.type === "job" ? [] : [groups.service(tenant, workload), groups.service(tenant, spec.service ?? workload)]),
-    ...(template.uses ?? []).flatMap((id) => usesGroup(world, tenant, id) ?? []),
+    ...listUsedServices(template).flatMap((id) => usesGroup(world, tenant, id) ?? []),
     ...(routedPorts.length > 0 ? [groups.routed] : []),
   ];
   const alias = findAlias(world, workload);

@@ -1,6 +1,7 @@
 /** A name is bound when its file is declared. So within one plan, what has a service is declared before what uses it. */
 import { isRecord } from "../../kernel/json.ts";
 import { joinFullName } from "../../workloads/names/names.ts";
+import { roleAddressName } from "../../workloads/spec/roles.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { applicationKind } from "../object/application.ts";
 import type { DeclaredObject } from "../object/object.ts";
@@ -23,11 +24,19 @@ export function withProvidersFirst(objects: readonly DeclaredObject[]): readonly
   return ordered;
 }
 
-/** Only applications count: a workload's name is its id, whenever it is declared. */
+/** Of a workload only the roles count: its name is its id, whenever it is declared. */
 function providedNames({ kind, name, spec }: DeclaredObject): readonly string[] {
+  if (kind === workloads.name) return listRoleAddresses(name, spec);
   if (kind !== applicationKind.kind) return [];
-  const names = listAt(spec, "services").flatMap((service) => textsOf([valueAt(service, "name")]));
+  const names = listAt(spec, "services").flatMap((service) =>
+    textsOf([valueAt(service, "name")]).flatMap((own) => [own, ...listRoleAddresses(own, valueAt(service, "content", "spec"))]),
+  );
   return [...names, ...names.map((each) => joinFullName(name, each))];
+}
+
+function listRoleAddresses(service: string, spec: unknown): readonly string[] {
+  const roles = textsOf(listAt(spec, "template", "roles").map((role) => valueAt(role, "name")));
+  return roles.map((role) => roleAddressName(service, role));
 }
 
 function usedNames({ kind, spec }: DeclaredObject): readonly string[] {

@@ -7,18 +7,23 @@
  * 3. the tenant's workload of that name, which has no other name to be reached by;
  * 4. the tenant's only service of that name. Several are refused;
  * 5. the id that it spells, which may come to exist later.
+ *
+ * `db-primary` in `uses` means the role `primary` of what `db` means. A service of that very name wins, unless only `db` is the
+ * application's own.
  */
 import { services } from "../../delivery/application/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { asWritten, listNames, withBindings, writtenName, type BoundKey, type NameBinding } from "../spec/bindings.ts";
+import { roleAddressId, roleOfUsed } from "../spec/roles.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
-import { isSharedWith } from "./grant.ts";
+import { findOwner, isSharedWith, mayUse } from "./grant.ts";
 import { keptNamesIn } from "./kept.ts";
 import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
+import { listRoles, splitRoleName } from "./roles.ts";
 
 /** Where a file is declared. */
 export interface Scope {
@@ -31,6 +36,8 @@ export interface Scope {
     readonly ids: ReadonlyMap<string, string>;
     /** The name of the service or job that is declared. */
     readonly declared: string;
+    /** The roles that the blueprint gives to each of its services, by id. */
+    readonly roles: ReadonlyMap<string, readonly string[]>;
     readonly peerGroupOf: (written: string) => string;
   };
 }
@@ -45,7 +52,8 @@ export function bindSpec(world: World, scope: Scope, subject: string, spec: Work
   const earlier = spec.template.bindings === undefined ? scope.earlier : [spec.template, ...scope.earlier];
   const all: NameBinding[] = [];
   for (const { key, name } of listNames(written)) {
-    const id = resolveName(world, { ...scope, earlier }, key, name);
+    const inner = { ...scope, earlier };
+    const id = key === "uses" ? resolveUsed(world, inner, name) : resolveName(world, inner, key, name);
     if (typeof id !== "string") return reject(id.reason, `${subject}: ${id.message}`, id.hint);
     all.push({ key, written: name, id });
   }
@@ -67,6 +75,34 @@ export function earlierId(templates: readonly Template[], key: BoundKey, written
   const isMeant = (template: Template, each: { key: BoundKey; name: string }): boolean =>
     each.key === key && writtenName(template, key, each.name) === written;
   return templates.flatMap((template) => listNames(template).filter((each) => isMeant(template, each)))[0]?.name;
+}
+
+function resolveUsed(world: World, scope: Scope, written: string): string | Rejection {
+  const plain = resolveName(world, scope, "uses", written);
+  const ownRoles = scope.application?.roles;
+  if (typeof plain === "string" && ownRoles?.has(plain) === true) return plain;
+
+  const isService = typeof plain === "string" && hasExisted(world, scope, plain);
+  for (const { service, role } of splitRoleName(written)) {
+    const id = resolveName(world, scope, "uses", service);
+    if (typeof id !== "string") continue;
+    if (ownRoles?.get(id)?.includes(role) === true) return roleAddressId(id, role);
+    if (ownRoles?.has(id) === true && plain === roleAddressId(id, role))
+      return reject(
+        "invalid",
+        `it uses ${written}, and ${service} no longer has the role ${role}`,
+        `use ${service}, or keep the role`,
+      );
+    // What an earlier declaration meant stays, also if a namesake with that role has come since.
+    const isBound = typeof plain === "string" && roleOfUsed(plain) !== undefined;
+    if (!isService && !isBound && mayUseRole(world, scope, id, role)) return roleAddressId(id, role);
+  }
+  return plain;
+}
+
+function mayUseRole(world: World, { tenant }: Scope, id: string, role: string): boolean {
+  const owner = findOwner(world, id);
+  return owner !== undefined && mayUse(tenant, owner) && listRoles(world, id).includes(role);
 }
 
 function resolveName(world: World, scope: Scope, key: BoundKey, written: string): string | Rejection {

@@ -1,6 +1,7 @@
 /** What a node says of a placement. */
 import * as Schema from "effect/Schema";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { rolesMax } from "../spec/roles.ts";
 import { Name } from "../spec/spec.ts";
 import { lastLinesLimits } from "./last-lines.ts";
 import { pluggedDisksMax, recordLimits } from "./machine-record.ts";
@@ -72,6 +73,8 @@ export const PlacementReport = Schema.Struct({
   link: Schema.optionalKey(Link),
   /** Of an instance with an interface: the ports at which its node publishes it. Level 7. */
   published: Schema.optionalKey(Ports),
+  /** The roles whose checks it passes. Absent if its template has none. Level 7. */
+  roles: Schema.optionalKey(listOf(Name, rolesMax)),
   /** Limits that this node cannot enforce. */
   unenforced: listOf(Schema.Literals(["cpu", "memory", "disk"]), 3),
   /** Of a bridged machine: the address that its guest has, unless the cluster gave it that. Level 6. */

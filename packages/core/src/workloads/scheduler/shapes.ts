@@ -30,6 +30,8 @@ export const InstanceShown = named(
     state: Schema.Literals(["placed", ...phases, "unknown", "abandoned", "fenced"]),
     health: Health,
     ready: Schema.Boolean,
+    /** The roles whose checks it passes on its own node. Absent if it has none. */
+    roles: Schema.optionalKey(Schema.Array(Text)),
     /** Of its first port: a URL for http and https, else "host:port". Of a bridged machine without ports: its IP address. */
     address: TextOrNull,
     addresses: Schema.Record(Text, Text),

@@ -41,6 +41,7 @@ import { showNic } from "../network/show.ts";
 import { fullNameField } from "../names/resolve.ts";
 import { volumesOfWorkload } from "../placement/volume-users.ts";
 import { minAvailableOf } from "./stopped-instances.ts";
+import { rolesField } from "../placement/roles.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -152,6 +153,7 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
     // The last report of a lost node says nothing about the present.
     health: state === "unknown" ? "unknown" : health,
     ready: isReady(world, placement),
+    ...(state !== "unknown" && rolesField(row)),
     address: Object.values(addresses)[0] ?? bridged.nic?.address ?? null,
     addresses,
     ...bridged,

@@ -2,6 +2,7 @@
  * A file writes names, and a stored template holds the ids that they were bound to (docs/internals/delivery/scopes.md). Where the two
  * differ, the template's `bindings` say what was written. Agents load this file, so it imports no Schema.
  */
+import { serviceOfUsed } from "./roles.ts";
 import type { Template } from "./spec.ts";
 
 export type NameBinding = NonNullable<Template["bindings"]>[number];
@@ -13,18 +14,20 @@ export type BoundKey = NameBinding["key"];
 export const listOnlyAwaited = ({ uses = [], waitFor = [] }: Template): readonly string[] =>
   waitFor.filter((name) => !uses.includes(name));
 
+/** The services that it uses, as a whole or by a role. */
+export const listUsedServices = ({ uses = [] }: Template): readonly string[] => [...new Set(uses.map(serviceOfUsed))];
+
+const listNeededAddresses = (template: Template): readonly string[] => [...(template.uses ?? []), ...listOnlyAwaited(template)];
+
 /** The services that it uses or waits for. */
-export const listNeededServices = (template: Template): readonly string[] => [
-  ...(template.uses ?? []),
-  ...listOnlyAwaited(template),
-];
+export const listNeededServices = (template: Template): readonly string[] => listNeededAddresses(template).map(serviceOfUsed);
 
 /** Every name of the template that can be bound. `from` counts without its slot. */
 export function listNames(template: Template): readonly { key: BoundKey; name: string }[] {
   const { volumes, container } = template;
   const sources = new Set(volumes.flatMap(({ from }) => from?.split(".", 1) ?? []));
   return [
-    ...listNeededServices(template).map((name) => ({ key: "uses", name }) as const),
+    ...listNeededAddresses(template).map((name) => ({ key: "uses", name }) as const),
     ...Array.from(sources, (name) => ({ key: "from", name }) as const),
     ...(container?.peerGroup === undefined ? [] : [{ key: "peer_group", name: container.peerGroup } as const]),
   ];

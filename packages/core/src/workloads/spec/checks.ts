@@ -1,4 +1,5 @@
 /** A template's two checks: `health` restarts an instance that fails it, and `readiness` only ends its traffic. */
+import { checkOfRole } from "./roles.ts";
 import type { SpecFault } from "./rules.ts";
 import type { Template } from "./spec.ts";
 
@@ -60,6 +61,13 @@ const framingHeaders = /^(?:content-length|transfer-encoding|connection|upgrade|
 export function* checkFaults(template: Template): Iterable<SpecFault> {
   for (const [kind, check] of listChecks(template))
     for (const [path, message, hint] of validateCheck(check, template.ports)) yield { path: [kind, ...path], message, hint };
+  const { roles = [], ports } = template;
+  for (const [index, role] of roles.entries()) {
+    if (roles.findIndex(({ name }) => name === role.name) < index)
+      yield { path: ["roles", index, "name"], message: `two roles have the name ${role.name}`, hint: "give each its own name" };
+    for (const [path, message, hint] of validateCheck(checkOfRole(role), ports))
+      yield { path: ["roles", index, ...path], message, hint };
+  }
 }
 
 type Faults = Iterable<readonly [path: readonly string[], message: string, hint: string]>;

@@ -26,7 +26,7 @@ export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
 
 /** The template's ways to name a service that an older agent would get wrong. */
 export function level7Names(template: Template): readonly string[] {
-  const fullName = listNames(template).find(({ name }) => name.includes("/"))?.name;
+  const fullName = listNames(template).find(({ name }) => /[/.]/.test(name))?.name;
   const bound = fullName ?? template.bindings?.[0]?.written;
   const alias = findReferencedAlias(template);
   return [

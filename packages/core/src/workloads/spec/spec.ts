@@ -53,7 +53,7 @@ const Machine = Schema.Struct(
 const Container = Schema.Struct(inOrder(storedOrder.container, { ...storedFields(rootKeys, "template.container.") }));
 
 /** A peer group's name is the longest. */
-const BoundName = matching(/^[a-z0-9][a-z0-9/-]{0,80}$/, "a name or a full name");
+const BoundName = matching(/^[a-z0-9][a-z0-9/.-]{0,80}$/, "a name or a full name");
 const NameBinding = Schema.Struct({ key: Schema.Literals(["uses", "from", "peer_group"]), written: BoundName, id: BoundName });
 
 /** What a node needs to run one instance. When it changes, the instances are replaced. */

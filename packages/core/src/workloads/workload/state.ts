@@ -2,7 +2,7 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
-import { listOnlyAwaited } from "../spec/bindings.ts";
+import { listOnlyAwaited, listUsedServices } from "../spec/bindings.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
 import { portKey } from "../spec/needs.ts";
@@ -11,6 +11,7 @@ import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import type { Staged, WorkloadEvent, WorkloadReleased, WorkloadRenamed } from "./events.ts";
 import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
 import { applicationVolumeIds } from "../spec/storage.ts";
+import { serviceOfUsed } from "../spec/roles.ts";
 
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;
@@ -83,8 +84,10 @@ export const workloads: Table<
     service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
     shortName: ({ spec }) => (spec.shortName === undefined ? [] : [spec.shortName]),
     type: ({ spec }) => [spec.type],
-    uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => template.uses ?? []))],
-    awaits: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => listOnlyAwaited(template)))],
+    uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => listUsedServices(template)))],
+    awaits: ({ spec, earlier }) => [
+      ...new Set([spec, ...earlier].flatMap(({ template }) => listOnlyAwaited(template).map(serviceOfUsed))),
+    ],
   },
   due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),
 };

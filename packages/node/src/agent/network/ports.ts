@@ -73,7 +73,7 @@ export interface LastingAddress {
   readonly host: string;
   /** The placements that may use it. */
   readonly callers: readonly string[];
-  readonly forwards: readonly Pick<Forward, "port" | "relayPort" | "protocol" | "isDirect" | "sides">[];
+  readonly forwards: readonly Pick<Forward, "port" | "relayPort" | "protocol" | "isDirect" | "sides" | "role">[];
   /** The addresses of the ready instances, for all other ports. Only a caller of the same application or peer group gets there. */
   readonly instances: readonly string[];
   /** While no instance is ready, all ports lead to these. */

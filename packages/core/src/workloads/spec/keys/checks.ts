@@ -1,7 +1,8 @@
-/** The sections `[health]` and `[readiness]` of a workload file, which have the same keys. */
+/** The checks of a workload file: `[health]` and `[readiness]`, which have the same keys, and `[[roles]]`. */
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
-import { between, text } from "../../../kernel/fields.ts";
+import { between, listOf, text } from "../../../kernel/fields.ts";
+import { rolePathCharsMax, rolesMax } from "../roles.ts";
 import { field, free, optional, storedFields, type WorkloadKeys, type WorkloadSection } from "./declaration.ts";
 import { dayMs, Name, Path, Words } from "./stored-values.ts";
 import * as is from "./values.ts";
@@ -80,4 +81,26 @@ export const readinessSection = {
   keys: { ...checkKeys, failures: { ...checkKeys.failures, doc: "So many in a row end its traffic. One pass brings it back." } },
   stored: field("template.readiness", optional(Check)),
   level: 6,
+} satisfies WorkloadSection;
+
+const roleKeys = {
+  name: {
+    ...key(is.name, '"primary"', null, "`db-primary` is the address of this role of `db`. Only one instance can be `primary`."),
+    stored: field("name", Name, { default: "" }),
+    tenants: free,
+  },
+  port: checkKeys.port,
+  path: {
+    ...key(is.textValue(rolePathCharsMax), '"/primary"', null, "An instance has the role while a GET gives 200 to 399."),
+    stored: field("path", text(rolePathCharsMax), { default: "/" }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+export const rolesSection = {
+  doc: "Each [role](../guides/delivery/roles.md) is a further address, which leads only to the instances that pass its check.",
+  entriesMax: rolesMax,
+  keys: roleKeys,
+  stored: field("template.roles", optional(listOf(Schema.Struct(storedFields(roleKeys)), rolesMax)), { omitted: [] }),
+  level: 7,
 } satisfies WorkloadSection;

@@ -27,6 +27,7 @@ import {
   replicasMax,
   Schedule,
   SecretReaction,
+  UsedId,
   UsedName,
   User,
   Words,
@@ -34,7 +35,7 @@ import {
 } from "./stored-values.ts";
 import * as is from "./values.ts";
 
-const ServiceNames = listOf(UsedName, 32);
+const ServiceNames = listOf(UsedId, 32);
 const withoutRepeats = (names: readonly string[]): readonly string[] => [...new Set(names)];
 
 export const runKeys = {
@@ -193,7 +194,8 @@ export const runKeys = {
       is.names(UsedName, 32),
       '["db"]',
       "none",
-      "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses). `shop/db` is the `db` of `shop`.",
+      "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses). " +
+        "`shop/db` is the `db` of `shop`, and `db-primary` a [role](../guides/delivery/roles.md) of `db`.",
     ),
     stored: field("template.uses", optional(ServiceNames), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
@@ -219,7 +221,7 @@ export const runKeys = {
       "none",
       "Further host names for services of `uses`.",
     ),
-    stored: field("template.hostAliases", optional(Schema.Record(Schema.String, UsedName)), { omitted: {} }),
+    stored: field("template.hostAliases", optional(Schema.Record(Schema.String, UsedId)), { omitted: {} }),
     tenants: free,
     level: 6,
   },

@@ -24,6 +24,11 @@ export const UsedName = matching(
   new RegExp(`^${usedName}$`),
   "NAME or APPLICATION/NAME, in lower-case letters, digits and inner hyphens",
 );
+/** What the cluster stores for a `UsedName`. The address of a role is bound to SERVICE.ROLE. */
+export const UsedId = matching(
+  new RegExp(`^${usedName}(?:\\.[a-z][a-z0-9-]{0,39})?$`),
+  "NAME or APPLICATION/NAME, in lower-case letters, digits and inner hyphens",
+);
 export const VolumeSource = matching(new RegExp(`^${usedName}(?:\\.[a-z0-9-]{1,63})?$`), "NAME or NAME.SLOT");
 
 export const User = matching(

@@ -8,7 +8,7 @@
  * - the checks of feature levels and of tenants, and the line of a rule's fault (places.ts)
  */
 import { backupSection } from "./backup.ts";
-import { healthSection, readinessSection } from "./checks.ts";
+import { healthSection, readinessSection, rolesSection } from "./checks.ts";
 import { containerKeys, containerSections } from "./container.ts";
 import { filesSection, mountsSection, volumeMountsSection, volumesSection } from "./data.ts";
 import { initSection, restartSection, stopSection } from "./lifecycle.ts";
@@ -34,6 +34,7 @@ export const sections = {
   volume_mounts: volumeMountsSection,
   health: healthSection,
   readiness: readinessSection,
+  roles: rolesSection,
   restart: restartSection,
   stop: stopSection,
   peers: peersSection,

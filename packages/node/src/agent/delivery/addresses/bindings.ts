@@ -8,11 +8,12 @@ import { isLoopback } from "@aether/core/internal/kernel/address";
 import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
 import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
+import { primaryRole, roleOfUsed } from "@aether/core/internal/workloads/spec/roles";
 import { obstacleAt } from "../ingress/free-port.ts";
 import type { Checked } from "../ingress/instance-checks.ts";
 import type { Dialled } from "../ingress/network-ports.ts";
 import type { ServiceAddress, Task } from "../../workloads/runtime/runtime.ts";
-import type { Forward } from "./table.ts";
+import type { Forward, Target } from "./table.ts";
 
 /** What the agent may do: translate with nftables; add routes; or neither, as without root. */
 export type Means = "nat" | "routes" | "loopback";
@@ -137,7 +138,7 @@ export function buildForwards(
   failing: ReadonlySet<string> = new Set(),
 ): readonly Forward[] {
   const all = forwardsTo(binding, row, means, instancesOf);
-  if (failing.size === 0) return all;
+  if (failing.size === 0 || roleOfUsed(binding.service) !== undefined) return all;
   const passing = forwardsTo(binding, row, means, (workload) => instancesOf(workload).filter(({ id }) => !failing.has(id)));
   return passing.map((forward, at) => (forward.sides.length > 0 ? forward : (all[at] ?? forward)));
 }
@@ -149,28 +150,41 @@ function forwardsTo(
   means: Means,
   instancesOf: InstancesOf,
 ): readonly Forward[] {
+  const role = roleOfUsed(service);
   return Object.entries(relayPorts).map(([key, relayPort]) => {
     const declared = row?.ports.filter(({ port, protocol }) => portKey(port, protocol) === key) ?? [];
-    const all = (row?.sides ?? []).map(({ workload, weight }, at) => ({
+    const all = (row?.sides ?? []).map(({ workload, weight, roles }, at) => ({
       workload,
-      weight,
+      // The primary is where it is, whatever share its release has.
+      weight: role === primaryRole ? 1 : weight,
       instances: instancesOf(workload).flatMap((endpoint) => {
         // A release may give a number to another of its ports. The row has the stable release's ports first.
         const found = declared.flatMap((one) => endpoint.ports.find(({ name }) => name === one.name) ?? []).at(at === 0 ? 0 : -1);
-        return found === undefined ? [] : [{ host: endpoint.host, port: found.port, ...sourceOf(endpoint) }];
+        if (found === undefined) return [];
+        const target = { host: endpoint.host, port: found.port, ...sourceOf(endpoint) };
+        return role === undefined ? [target] : asClaimant(target, endpoint, roles?.find(({ name }) => name === role)?.check);
       }),
     }));
     // A side without instances leaves its share to the other. But a candidate gets no connection before it is given a share.
     const shared = all.filter(({ weight, instances }) => weight > 0 && instances.length > 0);
     const sides =
       shared.length > 0 ? shared : all.slice(0, 1).flatMap((side) => (side.instances.length > 0 ? { ...side, weight: 1 } : []));
-    const streamProtocol = declared[0]?.protocol === "http" ? "http" : "tcp";
+    const streamProtocol = declared[0]?.protocol === "http" && role === undefined ? "http" : "tcp";
     const protocol = key.endsWith("udp") ? "udp" : streamProtocol;
+    // Only the relay can check a role while the agent is away, and close the connections of an instance that has lost it.
+    if (role !== undefined)
+      return { service, host, port: Number.parseInt(key), relayPort, protocol, isDirect: false, subnets, sides, role };
     const hosts = sides.flatMap(({ instances }) => instances.map((one) => one.host));
     const isDirect =
       means === "nat" && protocol === "tcp" && kernelReaches(hosts, row?.hasContainers === true, subnets.length > 0);
     return { service, host, port: Number.parseInt(key), relayPort, protocol, isDirect, subnets, sides };
   });
+}
+
+/** An instance of a release without the role is left out. */
+function asClaimant(target: Target, { id, ports }: Endpoint, check: AddressRow["sides"][number]["check"]): readonly Target[] {
+  const port = ports.find(({ name }) => name === check?.port)?.port;
+  return check === undefined || port === undefined ? [] : [{ ...target, claimant: { id, check: { ...check, port } } }];
 }
 
 /**

@@ -3,6 +3,7 @@ import type { HostPort } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import { roleOfUsed, serviceOfUsed } from "@aether/core/internal/workloads/spec/roles";
 import { hostInterface } from "../../host-interface.ts";
 import type { View } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
@@ -53,9 +54,13 @@ export class PrivateAddresses {
     this.publish = publish;
   }
 
+  allInstancesOf(workload: string, tenant: string | null) {
+    return this.#paths.dial(this.#directory.instancesOf(workload, tenant), "agent");
+  }
+
   /** An instance whose path is broken is left out while its release has another. */
   instancesOf(workload: string, tenant: string | null) {
-    const all = this.#paths.dial(this.#directory.instancesOf(workload, tenant), "agent");
+    const all = this.allInstancesOf(workload, tenant);
     const open = all.filter((one) => !this.#paths.isBroken(one));
     return open.length > 0 ? open : all;
   }
@@ -95,11 +100,15 @@ export class PrivateAddresses {
     const callers = [...new Set(users.map(({ id }) => id))].toSorted();
     const sources = callers.flatMap((id) => this.#addresses.get(id) ?? []);
     // As at the declared ports, a candidate gets nothing before it is given a share.
-    const sides = row?.sides.filter(({ weight }) => weight > 0) ?? [];
+    const shared = row?.sides.filter(({ weight }) => weight > 0) ?? [];
+    // A role's address has only the declared ports, since the kernel does not know who has the role.
+    const isOfRole = roleOfUsed(service) !== undefined;
+    const sides = isOfRole ? [] : shared;
     const ready = sides.flatMap(({ workload }) => this.instancesOf(workload, tenant));
     const instances = ready.flatMap(({ id, address }) => (this.#directory.hasInterface(id) ? (address ?? []) : []));
     // As under Compose. Two services whose checks need each other would else never be ready.
-    const unready = row?.networks !== undefined && ready.length === 0 ? this.#listPlaced(row.tenant ?? null, service) : [];
+    const unready =
+      !isOfRole && row?.networks !== undefined && ready.length === 0 ? this.#listPlaced(row.tenant ?? null, service) : [];
 
     // The network's table marks the connections of a task on the host with its address. No other program may borrow the relay's rights.
     const marks = `ct mark { ${sources.map((address) => parseIp(address)?.value).join(", ")} } `;
@@ -121,7 +130,7 @@ export class PrivateAddresses {
         output: [...toHaproxy.output, ...ofTasks.output, ...ofOthers.output, ...otherPorts],
         prerouting: [...toHaproxy.prerouting, ...ofRouter, ...ofTasks.prerouting, ...ofOthers.prerouting, ...otherPorts],
       },
-      lasting: [{ service, host, callers, forwards, instances, ...(unready.length > 0 && { unready }) }],
+      lasting: [{ service: serviceOfUsed(service), host, callers, forwards, instances, ...(unready.length > 0 && { unready }) }],
     };
   }
 

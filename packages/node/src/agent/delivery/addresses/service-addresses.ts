@@ -27,6 +27,7 @@ import type { PrivateAddresses } from "./private-addresses.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
 import { bindsSourceFile, relayFlag, type Forward } from "./table.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
+import { roleOfUsed } from "@aether/core/internal/workloads/spec/roles";
 
 export interface AddressOptions extends CheckPorts {
   readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
@@ -165,9 +166,13 @@ export class ServiceAddresses {
   #rowOf = ({ service, tenant }: Binding): AddressRow | undefined => this.#options.directory.addressOf(service, tenant);
 
   #instancesOf =
-    ({ tenant }: Binding) =>
-    (workload: string) =>
-      (this.#network ?? this.#options.directory).instancesOf(workload, tenant);
+    ({ service, tenant }: Binding) =>
+    (workload: string) => {
+      if (this.#network === undefined) return this.#options.directory.instancesOf(workload, tenant);
+      // A node must count the instances that it cannot reach, to know that it is on the small side of a partition.
+      const isOfRole = roleOfUsed(service) !== undefined;
+      return isOfRole ? this.#network.allInstancesOf(workload, tenant) : this.#network.instancesOf(workload, tenant);
+    };
 
   /** Never rejects. */
   async #apply(starting: readonly Task[] = []): Promise<void> {
@@ -217,6 +222,9 @@ export class ServiceAddresses {
   async #updateRelay(forwards: readonly Forward[]): Promise<readonly string[]> {
     if (JSON.stringify(forwards) === this.#relayed) return [];
     const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
+    // A relay of 0.6.0 would lead a role's address to all instances.
+    const isOutdated = this.#folder.runs("proxy") && this.#folder.read(bindsSourceFile) === "";
+    if (isOutdated && forwards.some(({ role }) => role !== undefined)) await this.#folder.end("proxy", 0);
     const table = { dataDir: this.#options.folder.path, forwards };
     const faults = await applyToRelay(this.#folder, command, table).catch((error: unknown) => [reasonOf(error)]);
     this.#relayed = faults.length === 0 ? JSON.stringify(forwards) : "";

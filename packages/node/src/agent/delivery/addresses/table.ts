@@ -1,12 +1,18 @@
 /** What a node's lasting addresses lead to. A relay outlives upgrades, so later releases must keep to this shape. */
+import type { InstanceCheck } from "@aether/core/internal/delivery/routing/spec";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { Dialled } from "../ingress/network-ports.ts";
+
+/** `claimant` is set behind the address of a role: the instance's id, and the check by which it claims the role. */
+export interface Target extends Dialled<HostPort> {
+  readonly claimant?: { readonly id: string; readonly check: InstanceCheck };
+}
 
 /** A release with its share, and at least one instance. */
 export interface Side {
   readonly workload: string;
   readonly weight: number;
-  readonly instances: readonly Dialled<HostPort>[];
+  readonly instances: readonly Target[];
 }
 
 /** One port of a lasting address. */
@@ -23,6 +29,8 @@ export interface Forward {
   /** The container networks that may dial it, beside the node itself. */
   readonly subnets: readonly string[];
   readonly sides: readonly Side[];
+  /** The relay checks the instances itself, and leads only to those that have this role. Feature level 7. */
+  readonly role?: string;
 }
 
 /** table.json in the relay's folder. */
@@ -35,7 +43,7 @@ export interface RelayTable {
 export const tableFile = "table.json";
 export const controlSocket = "control.sock";
 export const trafficSocket = "traffic.sock";
-/** A relay writes it if it sends datagrams from an instance's `localAddress`. That of 0.6.0 does so only for connections. */
+/** A relay writes it if it sends datagrams from an instance's `localAddress`. That of 0.6.0 does so only for connections, and knows no roles. */
 export const bindsSourceFile = "binds-source";
 
 /** As `aetherd agent --relay`, it runs the relay. */

@@ -17,6 +17,7 @@ import { addressesInView, endpointsInView } from "@aether/core/internal/delivery
 import type { RosterRow } from "@aether/core/internal/workloads/roster/state";
 import { rostersInView } from "@aether/core/internal/workloads/roster/view-key";
 import { defaultNetwork, listCommonNetworks } from "@aether/core/internal/workloads/spec/container-networks";
+import { serviceOfUsed } from "@aether/core/internal/workloads/spec/roles";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { ApplicationNames, isNameThing } from "./application-names.ts";
 import { Zone, type ZoneAccess } from "./zone.ts";
@@ -172,9 +173,9 @@ export class Directory {
     return (this.#services.get(service) ?? []).filter((one) => this.#isVisibleTo(tenant, one) && this.#serves(one));
   }
 
-  /** Undefined: nobody uses the service, or it is another tenant's that is not shared with this one. */
+  /** Undefined: nobody uses the service, or it is another tenant's that is not shared with this one. A role has its service's row. */
   addressOf(service: string, tenant: string | null): AddressRow | undefined {
-    const row = this.things.get(addressesInView.key(service)) as AddressRow | undefined;
+    const row = this.things.get(addressesInView.key(serviceOfUsed(service))) as AddressRow | undefined;
     return tenant === null || row?.tenant === tenant || row?.sharedWith?.includes(tenant) === true ? row : undefined;
   }
 
@@ -227,7 +228,7 @@ export class Directory {
 
   /** The addresses of these services, and the endpoints of their releases. */
   thingsOf(services: readonly string[]): Record<string, unknown> {
-    const names = services.flatMap((service) => {
+    const names = services.map(serviceOfUsed).flatMap((service) => {
       const endpoints = this.addressOf(service, null)?.sides.flatMap(({ workload }) => this.#services.get(workload) ?? []);
       return endpoints === undefined ? [] : [addressesInView.key(service), ...endpoints.map(({ id }) => endpointsInView.key(id))];
     });

@@ -13,6 +13,7 @@ import { addressesInView, endpointsInView } from "@aether/core/internal/delivery
 import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
+import { roleOfUsed, serviceOfUsed } from "@aether/core/internal/workloads/spec/roles";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../ingress/instance-checks.ts";
 import type { NetworkPorts } from "../ingress/network-ports.ts";
@@ -241,11 +242,12 @@ export class NodeNames {
     const { directory } = this;
     // A first release's endpoints may get the service's name a moment before its lasting address gets a side. Without one, that refuses.
     const isServed = (service: string): boolean =>
-      directory.instancesOf(service, tenant).length > 0 && directory.addressOf(service, tenant)?.sides.length !== 0;
+      directory.instancesOf(serviceOfUsed(service), tenant).length > 0 &&
+      directory.addressOf(service, tenant)?.sides.length !== 0;
     const isReady = (service: string): boolean =>
       isServed(service) || (template.uses?.includes(service) !== true && directory.addressOf(service, tenant)?.isReady === true);
     const absent = (template.waitFor ?? template.uses)?.find(
-      (service) => ![workload, serviceOfWorkload(workload)].includes(service) && !isReady(service),
+      (service) => ![workload, serviceOfWorkload(workload)].includes(serviceOfUsed(service)) && !isReady(service),
     );
     const awaited =
       absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);
@@ -308,6 +310,8 @@ export class NodeNames {
     const { serviceAddresses, names } = await this.#bindServices(task);
     const variables = uses.flatMap((service) => {
       const name = seenName(task.template, service);
+      // A role's instances change, so only its lasting address is of use.
+      if (roleOfUsed(service) !== undefined) return Object.entries(addressVariables(name, serviceAddresses[service]));
       const listed = this.directory.instancesOf(service, task.tenant);
       const instances = hasInterface(task) ? listed.map(atPrivateAddress) : listed;
       return Object.entries({

@@ -20,6 +20,7 @@ export interface RoutedForward {
   readonly relayPort: number;
   readonly protocol: "http" | "tcp" | "udp";
   readonly isDirect: boolean;
+  readonly role?: string;
   readonly sides: readonly {
     readonly workload: string;
     readonly weight: number;

@@ -60,7 +60,7 @@ function lastingRules(
   if (starting.length > 0) return [`ip daddr ${host} dnat to ${chooseAmong(starting)}`];
   // A connection is translated only once here, so one to a task on this host goes straight to the node's port.
   const targetOf = (instance: HostPort): string => `${onHost.get(instance.host)?.host ?? instance.host} . ${instance.port}`;
-  const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides }) => {
+  const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides, role }) => {
     const match = `ip daddr ${host} ${protocol === "udp" ? "udp" : "tcp"} dport ${port}`;
     const direct = (from: string) =>
       sides.map(({ weight, instances: ready }, index) => {
@@ -69,9 +69,10 @@ function lastingRules(
         return `${from}${match}${share} dnat ip addr . port to ${chooseAmong(ready.map(targetOf))}`;
       });
     if (isDirect) return direct("");
-    // A connection through the relay could not follow a guest to another node.
+    // A connection through the relay could not follow a guest to another node. But only the relay knows who has a role.
     const isIpv4 = sides.every((side) => side.instances.every((instance) => isIPv4(instance.host)));
-    const ofGuests = protocol !== "udp" && isIpv4 ? ruleWith(guests, (list) => `ip saddr ${list} `).flatMap(direct) : [];
+    const isForKernel = protocol !== "udp" && isIpv4 && role === undefined;
+    const ofGuests = isForKernel ? ruleWith(guests, (list) => `ip saddr ${list} `).flatMap(direct) : [];
     return [...ofGuests, `${match} dnat to ${host}:${relayPort}`];
   });
   const withInterface = filterVersion(4, instances).filter((address) => !onHost.has(address));

@@ -48,6 +48,19 @@ export async function checkInstance(host: string, check: InstanceCheck, localAdd
   if (failure !== undefined) throw new Error(failure.reason);
 }
 
+/** `failed`: the instance has said no, or its host has refused the connection. `none`: nothing came back in time. */
+export type Answer = "passed" | "failed" | "none";
+
+/** The same, for a node that must tell a no from silence. Never rejects. */
+export function askInstance(host: string, check: InstanceCheck, localAddress?: string): Promise<Answer> {
+  const signal = AbortSignal.timeout(check.timeoutMs);
+  return ask({ host, localAddress }, check, signal).then(
+    (failure) => (failure === undefined ? "passed" : "failed"),
+    ({ code }: NodeJS.ErrnoException) =>
+      !signal.aborted && (code === "ECONNREFUSED" || code === "ECONNRESET") ? "failed" : "none",
+  );
+}
+
 /** Undefined: the check has passed. */
 type Failure = { readonly reason: string; readonly output: string } | undefined;
 

@@ -10,6 +10,7 @@ import { firstStep, ifHooksAgree, isNewRunForbidden, type TaskHook } from "./hoo
 import { isReadyAtStart, watchAfterInit } from "./init-wait.ts";
 import type { StopCause } from "./ports.ts";
 import { afterExit, unknownExit } from "./restart-policy.ts";
+import { watchRoles } from "./roles.ts";
 import { causeToStop, isOrdered, leaseLost } from "./stop-cause.ts";
 import type { Wanted } from "./supervision.ts";
 import type { TaskContext } from "./task-context.ts";
@@ -145,7 +146,12 @@ export class RunSupervisor {
       const wanted = state.wanted();
       return typeof wanted !== "string" && isNewRunForbidden(this.#hooks, wanted);
     };
-    run.stopChecks = watchAfterInit(ports, task, state.record, onVerdict, onStatus, isFailureExcused);
+    const stopHealthChecks = watchAfterInit(ports, task, state.record, onVerdict, onStatus, isFailureExcused);
+    const stopRoleChecks = watchRoles(ports, task, (roles) => state.report({ roles }));
+    run.stopChecks = () => {
+      stopHealthChecks();
+      stopRoleChecks();
+    };
     const onExit = (exit: Exit): void => {
       run.exit = exit;
       run.stopChecks?.();

@@ -36,9 +36,11 @@ export class Connection {
     this.#count = count;
     this.#exchanges = isHttp ? new HttpExchanges((status, ms) => this.#note({ status, ms })) : undefined;
     if (isHttp) targets.followers.add(this.#leaveIfUnlisted);
+    targets.barFollowers.add(this.#endIfBarred);
     client.on("error", () => this.#upstream?.socket.destroy());
     client.on("close", () => {
       targets.followers.delete(this.#leaveIfUnlisted);
+      targets.barFollowers.delete(this.#endIfBarred);
       this.#noteUnanswered("abandoned");
       this.#upstream?.socket.destroySoon();
     });
@@ -75,6 +77,13 @@ export class Connection {
     if (!this.#targets.has(upstream.instance) && !this.#client.readableEnded) this.#leave();
   };
 
+  /** Both ends are reset, so that the instance gets nothing of what is still on its way, and the client connects again. */
+  readonly #endIfBarred = (): void => {
+    if (this.#upstream === undefined || !this.#targets.isBarred(this.#upstream.instance)) return;
+    reset(this.#upstream.socket);
+    reset(this.#client);
+  };
+
   #leave(): void {
     this.#upstream?.socket.destroy();
     this.#upstream = undefined;
@@ -100,7 +109,8 @@ export class Connection {
         const timer = setTimeout(() => socket.destroy(new Error("it takes no connection")), timesMs.connect);
         const isOpen = await once(socket, "connect").then(Boolean, () => false);
         clearTimeout(timer);
-        if (isOpen) return this.#join(socket, instance, sides);
+        if (isOpen && !this.#targets.isBarred(instance)) return this.#join(socket, instance, sides);
+        socket.destroy();
       }
       if (performance.now() > until) break;
       // A shunned instance has failed lately, and is picked only when no other is left. So pause before the next round.

@@ -9,6 +9,7 @@ import { bindsSourceFile, controlSocket, tableFile, trafficSocket, type Forward,
 import { Connection, socketOptions, type Count } from "./connection.ts";
 import { Counters } from "./counters.ts";
 import { relayDatagrams } from "./datagrams.ts";
+import { RoleAddress } from "./role-address.ts";
 import { Targets } from "./targets.ts";
 
 /** For each port, so that one workload cannot use up the descriptors of all. */
@@ -53,8 +54,9 @@ const keyOf = ({ host, relayPort, protocol }: Forward): string => `${host} ${rel
 export class Relay {
   readonly counters = new Counters();
   readonly #listeners = new Map<string, Listener>();
+  readonly #roles = new Map<string, RoleAddress>();
 
-  /** Resolves with a fault for each port that it cannot bind. Open connections stay. Calls must not overlap. */
+  /** Resolves with a fault for each port that it cannot bind. Open connections stay, unless a role ends them. Calls must not overlap. */
   async apply(forwards: readonly Forward[]): Promise<readonly string[]> {
     this.counters.follow(new Set(forwards.map(({ service }) => service)));
     const wanted = new Map(forwards.map((forward) => [keyOf(forward), forward]));
@@ -68,7 +70,7 @@ export class Relay {
     for (const [key, forward] of wanted) {
       const updated = { forward, sources: toBlockList(forward.subnets) };
       const listener = Object.assign(this.#listeners.get(key) ?? { ...updated, targets: new Targets() }, updated);
-      listener.targets.set(forward.sides);
+      if (forward.role === undefined) listener.targets.set(forward.sides);
       try {
         listener.close ??= await listen(listener, this.counters);
         this.#listeners.set(key, listener);
@@ -76,7 +78,23 @@ export class Relay {
         faults.push(listenFault(forward.host, forward.relayPort, error as Error));
       }
     }
+    this.#followRoles();
     return faults;
+  }
+
+  #followRoles(): void {
+    const ports = [...this.#listeners.values()].filter(({ forward }) => forward.role !== undefined);
+    const wanted = Map.groupBy(ports, ({ forward: { host, service } }) => `${host} ${service}`);
+    for (const [key, address] of this.#roles) {
+      if (wanted.has(key)) continue;
+      address.close();
+      this.#roles.delete(key);
+    }
+    for (const [key, own] of wanted) {
+      const address = this.#roles.get(key) ?? new RoleAddress(own[0]?.forward.role ?? "");
+      this.#roles.set(key, address);
+      address.follow(own);
+    }
   }
 }
 

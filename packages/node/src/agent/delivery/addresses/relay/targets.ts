@@ -1,7 +1,7 @@
 /** Chooses among the instances behind one port of a lasting address. */
 import { addressText, type HostPort } from "@aether/core/internal/kernel/address";
 import type { Dialled } from "../../ingress/network-ports.ts";
-import type { Side } from "../table.ts";
+import type { Side, Target } from "../table.ts";
 
 /** An instance that took no connection is the last choice for so long. */
 const shunMs = 2_000;
@@ -11,6 +11,10 @@ export class Targets {
   sides: readonly Side[] = [];
   /** Called after each change. */
   readonly followers = new Set<() => void>();
+  /** Whether an instance may have no connection, not even one that is open. */
+  isBarred: (instance: Target) => boolean = () => false;
+  /** Called when `isBarred` has changed. */
+  readonly barFollowers = new Set<() => void>();
   #listed: ReadonlySet<string> = new Set();
   readonly #shunnedUntil = new Map<string, number>();
   readonly #turns = new WeakMap<Side, number>();
@@ -21,6 +25,11 @@ export class Targets {
     this.#listed = new Set(sides.flatMap(({ instances }) => instances.map((one) => addressText(one))));
     this.#shunnedUntil.clear();
     for (const follow of this.followers) follow();
+  }
+
+  bar(isBarred: Targets["isBarred"]): void {
+    this.isBarred = isBarred;
+    for (const follow of this.barFollowers) follow();
   }
 
   has = (instance: HostPort): boolean => this.#listed.has(addressText(instance));
