@@ -5,6 +5,7 @@ import { reportedEndpoint } from "../../delivery/discovery/state.ts";
 import { servingInstances } from "../../delivery/routing/instances.ts";
 import { planDispatch } from "../../storage/backup/dispatch.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
+import { listSnapshots } from "../../storage/backup/target.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { volumeJobs, type VolumeJob } from "../../storage/job/state.ts";
 import { VmSnapshotTaken } from "../../storage/vm-snapshot/events.ts";
@@ -172,7 +173,7 @@ it.each([
   expect([named(), routed()]).toEqual([["a2"], ["a2"]]);
 });
 
-it("a machine does not leave its snapshots behind", () => {
+it("below feature level 7 a machine does not leave its snapshots behind", () => {
   const bench = new MigrationBench({ volumes: [localVolume] });
   bench.apply([
     VolumeSnapshotsListed.of("db.0.data", {
@@ -181,7 +182,7 @@ it("a machine does not leave its snapshots behind", () => {
     }),
   ]);
   expect(bench.migrate()).toBe(
-    "db.0 cannot migrate: its volume db.0.data has snapshots, which cannot move (remove each, as with: aether volume remove db.0.data --snapshot s)",
+    "db.0 cannot migrate: its volume db.0.data has snapshots, which move only with feature level 7 (or remove each, as with: aether volume remove db.0.data --snapshot s)",
   );
   const capture = { consistency: "stopped", pauseMs: 0 } as const;
   bench.apply([
@@ -193,7 +194,7 @@ it("a machine does not leave its snapshots behind", () => {
       capture,
     }),
   ]);
-  expect(bench.migrate()).toContain("(remove each, as with: aether workload snapshot remove db.0 s)");
+  expect(bench.migrate()).toContain("(or remove each, as with: aether workload snapshot remove db.0 s)");
 });
 
 it("an instance that is not under QEMU points to its volume", () => {
@@ -272,6 +273,20 @@ it("a snapshot that the rows learn of during the transfer prevents the commit", 
   bench.report("a2");
   expect(row()).toMatchObject({
     phase: "aborted",
-    why: "its volume db.0.data has snapshots, which cannot move (remove each, as with: aether volume remove db.0.data --snapshot s)",
+    why: "its volume db.0.data has snapshots, which move only with feature level 7 (or remove each, as with: aether volume remove db.0.data --snapshot s)",
   });
+});
+
+it("snapshots go along to an agent that can take them, and what a restore has kept does not", () => {
+  const bench = new MigrationBench({ volumes: [localVolume] });
+  const hourly = { name: "hourly", at: 1, consistency: "none", scheduled: true } as const;
+  const kept = { ...hourly, name: "before-restore-0000000a", keptUntil: 2 ** 40 };
+  bench.apply([VolumeSnapshotsListed.of("db.0.data", { node: "a1", snapshots: [hourly, kept] })]);
+  bench.upgrade("a1", "a3");
+  bench.migrate("a2");
+  bench.settle();
+  expect(bench.world.get(volumes, "db.0.data")?.row.node).toBe("a1");
+  bench.migrate();
+  bench.settle();
+  expect([bench.world.get(volumes, "db.0.data")?.row.node, listSnapshots(bench.world, "db.0.data")]).toEqual(["a3", [hourly]]);
 });

@@ -39,6 +39,7 @@ import { isActive, isServing, placements, type PlacementRow } from "../../worklo
 import { placementsInView } from "../../workloads/placement/view-key.ts";
 import { findCandidate, mismatch, placementPresence } from "../../workloads/scheduler/eligibility.ts";
 import { volumesOfPlacement, whyVolumesStay } from "../../workloads/scheduler/migratable.ts";
+import { relistSnapshots } from "../../workloads/scheduler/travelling-snapshots.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { operations, targetId, targets } from "../operation/state.ts";
@@ -191,7 +192,7 @@ function commit(world: World, { id, row }: Migration, source: PlacementRow): rea
   const moves = volumesOfPlacement(world, source).flatMap((volume): readonly DomainEvent[] => {
     if (isShared(volume.row.driver)) return [VolumeMoved.of(volume.id, { node })];
     if (copyOn(volume.row, node) !== undefined) return [promotion(world, volume.id, node)];
-    return [VolumeMigrated.of(volume.id, { node, incarnation })];
+    return [VolumeMigrated.of(volume.id, { node, incarnation }), ...relistSnapshots(world, volume.id, node, volume.row)];
   });
   // The guest's health, and the address that it was found to have, may have changed since the migration began.
   const current = { arrival: { migration: id, wasReady: isServing(source) }, ...(source.nic && { nic: source.nic }) };

@@ -17,6 +17,7 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { MoveRequest, type ChooseVolumeTarget, type MigrateVolume } from "../../storage/migration/commands.ts";
 import { VolumeMigrationBegun } from "../../storage/migration/events.ts";
+import { convertsInFolder, keepsImage } from "../../storage/migration/protocol.ts";
 import { spareCopyHolders, volumeMigrations } from "../../storage/migration/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
@@ -127,7 +128,8 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
   // A bidder needs each volume's new storage, and must have no data of the volume there: a migration overwrites nothing.
   const storageNeeds = plan.volumes.flatMap((move) => [
     `driver:${storageKey(move.to)}`,
-    `no-volume:${storageKey(move.to)}:${move.id}`,
+    // An image that is made in the raw disk's own folder is checked by the node itself.
+    ...(plan.to === plan.from && convertsInFolder(move) ? [] : [`no-volume:${storageKey(move.to)}:${move.id}`]),
   ]);
   const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
   if (movingSpec === undefined) return { spec, target, plan, needs, reservation: noReservation };
@@ -139,7 +141,7 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
 function copierNeeds({ volumes: moves, spec }: MovePlan): readonly string[] {
   const machine = spec?.template.vm;
   const isMachineWithoutFirmware = machine !== undefined && (machine.firmware ?? machine.tpm) === undefined;
-  const hasOnlyRawDisks = isMachineWithoutFirmware && moves.every(({ from }) => from.driver !== "qcow2");
+  const hasOnlyRawDisks = isMachineWithoutFirmware && !moves.some(keepsImage);
   return hasOnlyRawDisks ? [] : ["program:rsync"];
 }
 
@@ -226,7 +228,11 @@ function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLo
   const { cpuMillis, memoryBytes, diskBytes } = reservation;
   const { bytesPerSecond = null, keepMs: requestedKeepMs = defaultKeepMs } = spec.request;
   // The data that a restore has replaced stays in the source's copy. That copy is then kept for at least a day, whatever the request says.
-  const leavesReplacedData = listLeftBehind(world, plan.volumes).length > 0;
+  const leavesReplacedData =
+    listLeftBehind(
+      world,
+      plan.volumes.filter((move) => !keepsImage(move)),
+    ).length > 0;
   return VolumeMigrationBegun.of(id, {
     source: identifyHost(world, plan.from),
     target: identifyHost(world, winner),

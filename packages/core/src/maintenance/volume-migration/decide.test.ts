@@ -4,6 +4,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { buildBidRequest } from "../../storage/backup/dispatch.ts";
+import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
 import { keptByRestore } from "../../storage/backup/testing/kept-data.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
@@ -148,6 +149,29 @@ describe("a volume's migration", () => {
     bench.seal({ storage: { driver: "zfs" }, cold: true, keepMs: 0 });
     expect(bench.move).toMatchObject({ phase: "committed", keepMs: 86_400_000 });
     expect(listSnapshots(bench.world, volume)).toEqual([]);
+  });
+
+  it("converts a stopped machine's disk to qcow2, with its snapshots", () => {
+    const bench = new Bench();
+    const storage = { driver: "qcow2" } as const;
+    const snapshots = [{ name: "s", at: 1, consistency: "none", scheduled: false }] as const;
+    expect(bench.request({ storage, cold: true })).toContain("needs feature level 7");
+    bench.upgrade("a1");
+    bench.apply([VolumeSnapshotsListed.of(volume, { node: "a1", snapshots })]);
+    expect(bench.request({ storage })).toContain("add --cold");
+    expect(bench.request({ storage: { driver: "zfs" } })).toContain("its snapshots get another driver only while it is stopped");
+    expect(bench.request({ storage, to: "a2", cold: true })).toContain("older than 0.7.0");
+    bench.seal({ storage, cold: true });
+    expect([bench.volume?.driver, listSnapshots(bench.world, volume)]).toEqual(["qcow2", snapshots]);
+  });
+
+  it("lists an image's snapshots on its new node, also what a restore has kept", () => {
+    const bench = new Bench({ volumes: [{ ...localVolume, driver: "qcow2" }] });
+    bench.upgrade("a1", "a2");
+    bench.apply([keptByRestore(volume, "a1")]);
+    expect(bench.request({ storage: { driver: "folder" }, cold: true })).toContain("would lie in the folder of the image");
+    bench.seal({ to: "a2", cold: true });
+    expect([bench.volume?.node, listSnapshots(bench.world, volume)]).toMatchObject(["a2", [{ name: "before-restore-0000000a" }]]);
   });
 
   it("aborts on different checksums, and lets go of its holds and its room", () => {

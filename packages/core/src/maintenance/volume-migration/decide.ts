@@ -26,11 +26,9 @@ import { nothing, reject, type DecideContext, type Decision } from "../../kernel
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer, type Stamp } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { listSnapshotsOn } from "../../storage/backup/blank-snapshots.ts";
-import { listSnapshots } from "../../storage/backup/target.ts";
 import * as commands from "../../storage/migration/commands.ts";
 import * as events from "../../storage/migration/events.ts";
-import { isUndecided, moveRoles, type MoveRole, type VolumeMove } from "../../storage/migration/protocol.ts";
+import { isUndecided, keepsImage, moveRoles, type MoveRole, type VolumeMove } from "../../storage/migration/protocol.ts";
 import {
   evolveVolumeMigration,
   holdingRoles,
@@ -44,6 +42,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { PlacementStopOrdered, PlacementVolumeRebound } from "../../workloads/placement/events.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
+import { relistSnapshots } from "../../workloads/scheduler/travelling-snapshots.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isSamePlace, isShared } from "../../workloads/spec/storage.ts";
 import { operations, targetId, targets } from "../operation/state.ts";
@@ -197,7 +196,7 @@ function whyVolumesCannotMove(world: World, row: VolumeMigrationRow): string | n
     const plan = { ...findOwner(world, volume), from: source.node, volumes: row.volumes };
     const targetFault = isTargetSilent ? null : whyNotTarget(world, plan, target.node);
     if (targetFault !== null) return `${target.node} cannot take it: ${targetFault}`;
-    // `volumeRefusal` refuses a volume that is being deleted, or has got a snapshot, a reader, or a replica while its driver changes.
+    // `volumeRefusal` refuses a volume that is being deleted, or has got a reader, or a replica while its driver changes.
     const refusal = volumeRefusal(world, volume, move.to);
     if (refusal !== null) return refusal.message;
   }
@@ -309,8 +308,7 @@ function commit(world: World, id: string, row: VolumeMigrationRow, digest: strin
 function bindToCopy(world: World, row: VolumeMigrationRow, { id: volume, from, to }: VolumeMove): readonly DomainEvent[] {
   const bindings: DomainEvent[] = [VolumeMigrated.of(volume, { node: row.target.node, incarnation: row.target.incarnation })];
   if (!isSamePlace(from, to)) bindings.push(VolumeRebound.of(volume, { storage: to }));
-  // Snapshots stay in the source's copy, so the volume's list is emptied. After a change of driver on one node, nothing else would do that.
-  if (listSnapshots(world, volume).length > 0) bindings.push(listSnapshotsOn(volume, null, []));
+  bindings.push(...relistSnapshots(world, volume, row.target.node, to, keepsImage({ from, to })));
   // A mirrored machine runs on, so its placement has to learn the new storage.
   const runningUsers = row.mode === "mirror" ? findUsers(world, row.volumes) : [];
   for (const user of runningUsers) bindings.push(PlacementVolumeRebound.of(user.id, { volume, storage: to }));

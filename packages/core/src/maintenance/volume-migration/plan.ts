@@ -15,9 +15,8 @@ import { agentLevelOf } from "../../cluster/agent/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { listSnapshots } from "../../storage/backup/target.ts";
 import type { MoveRequest } from "../../storage/migration/commands.ts";
-import type { MoveMode, VolumeMove } from "../../storage/migration/protocol.ts";
+import { convertsImage, keepsImage, type MoveMode, type VolumeMove } from "../../storage/migration/protocol.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
 import { entryOfVolume, replicationOf } from "../../storage/volume/replicas.ts";
@@ -29,6 +28,7 @@ import { specWithDisks } from "../../workloads/placement/disks.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { whyImmovable } from "../../workloads/scheduler/migratable.ts";
+import { listTravelling, whySnapshotsStay } from "../../workloads/scheduler/travelling-snapshots.ts";
 import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
 import { isResponding, userOfVolume, usersOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { findRival, rivalText } from "../../workloads/scheduler/volume-rival.ts";
@@ -59,6 +59,7 @@ import {
   type Member,
 } from "../../workloads/scheduler/volume-group.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
+import { validateConversion, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
@@ -228,7 +229,7 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
     (changesStorage ? validateNewStorage(world, volume, storage) : null) ??
     validateNoLeftovers(world, volume, changesStorage) ??
     validateNoReaders(world, volume) ??
-    validateNoSnapshots(world, volume) ??
+    validateSnapshots(world, volume, storage) ??
     validateNoKeptCopy(world, volume)
   );
 }
@@ -259,9 +260,8 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     const [, message] = locationFault;
     return reject("invalid", message, "see: aether volume migrate --help");
   }
-  const convertsQcow2 = (row.driver === "qcow2") !== (storage.driver === "qcow2");
-  if (convertsQcow2)
-    return reject("conflict", "a migration converts no disk from or to qcow2", "restore its backup into a volume of that driver");
+  const conversionRefusal = convertsImage({ from: row, to: storage }) ? validateConversion(world, volume, spec, storage) : null;
+  if (conversionRefusal !== null) return conversionRefusal;
   if (row.replica !== null || replicationOf(world, id) !== undefined)
     return reject(
       "conflict",
@@ -343,18 +343,14 @@ function validateNoReaders(world: World, volume: Volume): Rejection | null {
   );
 }
 
-/**
- * A snapshot with `keptUntil` holds the data that a restore has replaced. It is no obstacle, and stays with the source's copy. Only a qcow2
- * image would carry it along, to where nothing would ever remove it.
- */
-function validateNoSnapshots(world: World, { id, row }: Volume): Rejection | null {
-  const snapshot = listSnapshots(world, id).find(({ keptUntil }) => keptUntil === undefined || row.driver === "qcow2");
+/** DRBD's copies are made by its kernel module, which knows no snapshots. */
+function validateSnapshots(world: World, { id, row }: Volume, storage: Storage): Rejection | null {
+  const why = whySnapshotsStay(world, id, row.node, keepsImage({ from: row, to: storage }));
+  if (why !== null) return reject("conflict", why, "see: aether cluster upgrade --help");
+  const [snapshot] = [row.driver, storage.driver].includes("drbd") ? listTravelling(world, id) : [];
   if (snapshot === undefined) return null;
-  return reject(
-    "conflict",
-    `${id} has snapshots, and only its present data would be copied`,
-    `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`,
-  );
+  const hint = `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`;
+  return reject("conflict", `${id} has snapshots, which cannot move from or to DRBD`, hint);
 }
 
 /**
@@ -376,9 +372,10 @@ function validateNoKeptCopy(world: World, { id }: Volume): Rejection | null {
   return null;
 }
 
-/** Why the node cannot take the volumes, or null. Its room is not checked: its bid tells that. The source's own node always passes. */
+/** Why the node cannot take the volumes, or null. Its room is not checked: its bid tells that. */
 export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" | "volumes">, node: string): string | null {
-  if (node === plan.from) return null;
+  const contentFault = plan.volumes.flatMap((move) => whyNotReceiver(world, move, plan.from, node) ?? [])[0] ?? null;
+  if (contentFault !== null || node === plan.from) return contentFault;
   const candidate = findCandidate(world, node);
   if (candidate === undefined) return "it has left the cluster";
   // A node is ineligible if it is silent or off duty, takes no new work, or does not meet the workload's constraints.
@@ -441,7 +438,8 @@ function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }
   if (row.report?.state.phase !== "running") return "it is not running";
   if (to !== from) return "a running machine changes its node and a driver in two steps";
   if (templateOf(world, row)?.vm?.engine !== "qemu") return "only QEMU mirrors a disk";
-  if (move.from.driver === "qcow2") return "a qcow2 image cannot be compared while it is in use";
+  if ([move.from.driver, move.to.driver].includes("qcow2")) return "a qcow2 image cannot be compared while it is in use";
+  if (listTravelling(world, move.id).length > 0) return "its snapshots get another driver only while it is stopped";
   if (row.disks?.some(({ volume }) => volume === move.id))
     return "an attached disk cannot be mirrored, but it can be detached meanwhile";
   if (entryOfVolume(world, move.id)?.path === firmwarePath) return "that volume holds its firmware";

@@ -5,7 +5,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { DiscardVolumeSource, MigrateVolume, MoveRequest } from "../../storage/migration/commands.ts";
 import { Move, Progress } from "../../storage/migration/events.ts";
-import { moveModes, movePhases } from "../../storage/migration/protocol.ts";
+import { keepsImage, moveModes, movePhases } from "../../storage/migration/protocol.ts";
 import { keptUntil, volumeMigrations } from "../../storage/migration/state.ts";
 import { showLeftBehind } from "../../workloads/scheduler/left-behind.ts";
 import { leftBehindFields } from "../../workloads/scheduler/shapes.ts";
@@ -139,7 +139,11 @@ function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection
   const ids = plan.volumes.map(({ id }) => id);
   const held = holdRefusal(world, { things: [...ids.map((id) => `volume/${id}`), `instance/${instance}`] });
   if (held !== null) return held;
-  const shown = { mode, from, to, volumes, instance: user === undefined ? null : instance, ...showLeftBehind(world, volumes) };
+  const leftBehind = showLeftBehind(
+    world,
+    volumes.filter((move) => !keepsImage(move)),
+  );
+  const shown = { mode, from, to, volumes, instance: user === undefined ? null : instance, ...leftBehind };
   if (!ids.some((id) => isApplicationVolume(world, id))) return shown;
   const users = [...new Set(findUsers(world, volumes).map(({ row }) => `${row.workload}.${row.slot}`))].toSorted();
   return { ...shown, instance: users[0] ?? null, users };

@@ -56,6 +56,19 @@ export interface VolumeMove {
   readonly isMachine: boolean;
 }
 
+type Change = Pick<VolumeMove, "from" | "to">;
+
+/** A qcow2 image that stays one is copied as a file, with all snapshots in it. */
+export const keepsImage = ({ from, to }: Change): boolean => from.driver === "qcow2" && to.driver === "qcow2";
+
+export const convertsImage = ({ from, to }: Change): boolean => (from.driver === "qcow2") !== (to.driver === "qcow2");
+
+/** On one node both drivers use the same folder, so the image and the raw disk lie side by side. */
+export const convertsInFolder = (change: Change): boolean =>
+  convertsImage(change) &&
+  [change.from.driver, change.to.driver].includes("folder") &&
+  change.from.location === change.to.location;
+
 export interface MoveEndpoint {
   readonly host: string;
   /** 0: the target takes no direct connections. */

@@ -8,8 +8,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
-import { catalogs } from "../../storage/backup/state.ts";
-import { formatSnapshotRemoval, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
+import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { spareCopyHolders } from "../../storage/migration/state.ts";
 import { volumesOf, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { tallyText } from "../auction/reasons.ts";
@@ -29,6 +28,7 @@ import { tenants } from "../tenant/state.ts";
 import { workloads } from "../workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "./eligibility.ts";
 import type { Workload } from "./instances.ts";
+import { whySnapshotsStay } from "./travelling-snapshots.ts";
 import { readersOf, withoutFormerDrivers } from "./volume-claims.ts";
 import { findCopyBehind } from "./volume-failover.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
@@ -79,7 +79,7 @@ export function whyImmovable(world: World, { row }: Placement): string | null {
   return whyVolumesStay(world, row);
 }
 
-/** Those whose snapshots stay behind when it migrates. */
+/** Those that only its node reaches. */
 export const localVolumesOf = (world: World, row: PlacementRow): readonly Volume[] =>
   volumesOfPlacement(world, row).filter((volume) => !isShared(volume.row.driver));
 
@@ -88,7 +88,6 @@ export const whyVolumesStay = (world: World, row: PlacementRow): string | null =
 
 function whyVolumeStays(world: World, volume: Volume): string | null {
   const { id, row } = volume;
-  const catalog = world.get(catalogs, volume.id)?.row;
   if (isShared(row.driver)) return null;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
@@ -100,11 +99,8 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
     const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
     return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
   }
-  const snapshots = (catalog?.snapshotsOn ?? row.node) === row.node ? catalog?.snapshots : undefined;
-  // What a restore has kept stays with the source's copy.
-  const snapshot = snapshots?.find(({ keptUntil }) => keptUntil === undefined);
-  if (snapshot === undefined) return null;
-  return `its volume ${id} has snapshots, which cannot move (remove each, as with: ${formatSnapshotRemoval(world, id, snapshot)})`;
+  const snapshotFault = whySnapshotsStay(world, id, row.node);
+  return snapshotFault && `its volume ${snapshotFault}`;
 }
 
 /**
@@ -128,6 +124,9 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   const reason = candidate === undefined ? "duty" : ineligibilityForNew(candidate, workload.row.spec.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   if (agentLevelOf(world, node) < 6) return `the agent of ${node} is older than 0.6.0`;
+  const copied = volumesOfPlacement(world, source.row).filter(({ row }) => !migratesInPlace(row.driver));
+  const [snapshotFault] = copied.flatMap(({ id }) => whySnapshotsStay(world, id, node) ?? []);
+  if (snapshotFault !== undefined) return snapshotFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
   const router = staleRouterTo(world, node);

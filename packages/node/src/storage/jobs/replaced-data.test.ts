@@ -5,10 +5,7 @@ import { planRestore } from "@aether/core/internal/storage/backup/replaced-data"
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { VolumeRebound } from "@aether/core/internal/storage/volume/events";
-import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
-import { refuseSnapshots } from "../../agent/workloads/migration/blockers.ts";
-import type { DiskDriver, Task } from "../../agent/workloads/runtime/runtime.ts";
 import { serviceText, servingSite } from "../../delivery/deployments/testing/site.ts";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
@@ -67,7 +64,7 @@ describe("the data that a restore replaces", () => {
     expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
   });
 
-  it("holds up no migration, unless the copy would carry it along", async () => {
+  it("holds up no migration, unless an image would carry it to an older agent", async () => {
     const migrate = (m: Market) => refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" });
     expect(migrate((await restored()).m)).toBe("ok");
     const m = raiseLevel(new MachineMarket("a1"));
@@ -76,17 +73,7 @@ describe("the data that a restore replaces", () => {
     m.reportAgent("a1", { level: 7 });
     await finish(m, await ask(m, restore));
     await m.order("StopWorkload", "db");
-    expect(migrate(m)).toContain("has snapshots");
-  });
-
-  it("is no snapshot that a machine's node would refuse a live migration for", async () => {
-    const task = { workload: "db", slot: "0", template: templateOf({ volumes: [plain] }) } as Task;
-    function refuseWith(name: string): Promise<void> {
-      const driver = { listSnapshots: () => Promise.resolve([{ name, at: 0 }]) } as unknown as DiskDriver;
-      return refuseSnapshots({ runtimes: { driver: () => Promise.resolve(driver) } }, task);
-    }
-    await refuseWith((await restored()).name);
-    await expect(refuseWith("before-restore")).rejects.toThrow("would be lost");
+    expect(migrate(m)).toContain("older than 0.7.0");
   });
 
   it("is named by the plan, which says if it will not be kept", async () => {

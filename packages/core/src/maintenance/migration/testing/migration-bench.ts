@@ -45,6 +45,7 @@ export class MigrationBench {
   /** Called after each entry, and after each step of a node. */
   onStep = (): void => undefined;
   readonly #template: Partial<Template>;
+  readonly #upgraded = new Set<NodeName>();
   #count = 0;
 
   /** `db` runs on a1. */
@@ -67,6 +68,15 @@ export class MigrationBench {
 
   declare(changes: Partial<Template> = {}): void {
     this.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...this.#template, ...changes }) });
+  }
+
+  /** Raises the cluster and these agents to feature level 7. */
+  upgrade(...names: readonly NodeName[]): void {
+    this.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    for (const name of names) {
+      this.#upgraded.add(name);
+      this.report(name);
+    }
   }
 
   /** The id of the operation, or the refusal's message. */
@@ -138,8 +148,13 @@ export class MigrationBench {
     }
     const before = this.world.get(agents, name)?.row.report;
     const { strays } = node;
-    if (before?.stamp.epoch.generation !== node.generation || before.state.strays.join() !== strays.join())
-      send("ReportAgent", name, { version: "0.6.0", level: 6, running: 0, strays, refused: [], obeys: null });
+    const level = this.#upgraded.has(name) ? 7 : 6;
+    if (
+      before?.stamp.epoch.generation !== node.generation ||
+      before.state.strays.join() !== strays.join() ||
+      before.state.level !== level
+    )
+      send("ReportAgent", name, { version: "0.6.0", level, running: 0, strays, refused: [], obeys: null });
   }
 
   contact(name: NodeName, contact: "reachable" | "suspected" | "lost"): void {

@@ -1,5 +1,6 @@
 /** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/storage/disk-drivers.md). */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { keptSnapshotPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 
 export interface Disk {
   readonly type: "folder" | "device";
@@ -94,6 +95,12 @@ export const noData = (id: string): Error => new Error(`the data of volume ${id}
 export async function hasSnapshot(content: VolumeContent, id: string, name: string): Promise<boolean> {
   checkedName(name);
   return (await content.listSnapshots(id)).some((each) => each.name === name);
+}
+
+/** The names of the snapshots that a migration takes along, the oldest first. A backup's own, and what a restore has kept, stay behind. */
+export async function listTravellingSnapshots(content: VolumeContent, id: string): Promise<readonly string[]> {
+  const names = (await content.listSnapshots(id)).map(({ name }) => name);
+  return names.filter((name) => snapshotNamePattern.test(name) && !keptSnapshotPattern.test(name));
 }
 
 export const oldestFirst = (snapshots: readonly Snapshot[]): readonly Snapshot[] => snapshots.toSorted((a, b) => a.at - b.at);

@@ -157,6 +157,41 @@ export async function growImage(image: string, bytes: number): Promise<void> {
     await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
 }
 
+/** The options with which qemu-nbd(8) opens a snapshot, also while a machine has the image. */
+export const snapshotOptions = (folder: string, name: string): readonly string[] => [
+  `--load-snapshot=snapshot.name=${prefix}${checkedName(name)}`,
+  "--image-opts",
+  `driver=qcow2,force-share=on,file.filename=${imageIn(folder).replaceAll(",", ",,")}`,
+];
+
+/** Writes the present disk of a stopped machine to a sparse raw file, which gets its name when it is complete. */
+export async function exportImage(folder: string, raw: string): Promise<void> {
+  await finishRestore(folder);
+  await refuseChangedHeader(imageIn(folder));
+  await qemuImg("convert", "-t", "writeback", "-f", "qcow2", "-O", "raw", imageIn(folder), `${raw}.new`);
+  await move(`${raw}.new`, raw);
+}
+
+/**
+ * Makes the image equal to a raw file, and compares the two. Only clusters that differ are written, so the image's snapshots keep sharing the
+ * others: `rebase` collects the differences in an overlay, and `commit` applies them. Repeat it after a crash.
+ */
+export async function importImage(folder: string, raw: string): Promise<void> {
+  const image = imageIn(folder);
+  const draft = `${image}.new`;
+  if (await isFile(image)) {
+    await growImage(image, (await readImageInfo(raw, "raw"))["virtual-size"]);
+    await qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", raw, draft, String((await readImageInfo(image))["virtual-size"]));
+    await qemuImg("rebase", "-f", "qcow2", "-F", "qcow2", "-b", image, draft);
+    await qemuImg("commit", "-d", "-t", "writeback", "-f", "qcow2", draft);
+    await runTool("rm", ["--", draft]);
+  } else {
+    await qemuImg("convert", "-t", "writeback", "-f", "raw", "-O", "qcow2", raw, draft);
+    await move(draft, image);
+  }
+  await qemuImg("compare", "-f", "raw", "-F", "qcow2", raw, image);
+}
+
 async function extract(folder: string, name: string, raw: string, signal?: AbortSignal): Promise<void> {
   const words = ["convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", "raw", imageIn(folder), raw];
   await runTool("qemu-img", words, { ...slow, ...(signal && { signal }) });

@@ -1,10 +1,10 @@
 /** Real rsync and workers between two drivers of one node. */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
-import { moveStory, PlayedMove, sh } from "./testing/story.ts";
+import { listDisk, moveStory, PlayedMove, sh } from "./testing/story.ts";
 
 const hasRsync = spawnSync("rsync", ["--version"]).status === 0;
 const MiB = 2 ** 20;
@@ -33,6 +33,47 @@ describe.skipIf(!hasRsync)("a volume's copy (needs rsync)", { timeout: 120_000 }
   };
 
   it("keeps names, links, owners, modes, times and holes", () => moveStory(folder, plain, located));
+
+  it("takes snapshots along", () => moveStory(folder, plain, located, true));
+
+  const image = { driver: "qcow2" } as const;
+  const conversions = [
+    ["to qcow2 in the same folder", plain, image],
+    ["to qcow2 elsewhere", located, image],
+    ["from qcow2", image, located],
+  ] as const;
+  it.for(conversions)("converts a disk with its snapshots %s", async ([, from, to], { skip }) => {
+    skip(spawnSync("qemu-img", ["--version"]).status !== 0, "needs qemu-img");
+    const played = new PlayedMove(folder, from, to, true);
+    onTestFinished(() => played.dispose());
+    const fileOf = async (role: "source" | "target", { driver }: typeof from | typeof to) =>
+      (await played.pathOf(role)).replace(/raw$/, driver === "qcow2" ? "qcow2" : "raw");
+    const source = await fileOf("source", from);
+    const write = (command: string) => sh('qemu-io -f "${1##*.}" -c "$2" "$1"', source, command);
+    const read = (file: string) => sh(`qemu-img convert -O raw "$1" "$2"; md5sum <"$2"`, file, join(folder, "read"));
+    sh('qemu-img create -f "${1##*.}" "$1" 32M', source);
+    const expected: Record<string, string> = {};
+    for (const [name, command] of Object.entries({ older: "write -P 1 0 8M", newer: "write -z 1M 1M" })) {
+      write(command);
+      await played.takeSnapshot(name);
+      expected[name] = read(source);
+    }
+    write("write -P 2 31M 4k");
+    const present = read(source);
+
+    await played.start();
+    const digest = await played.commit();
+    expect([await played.verify("source"), await played.verify("target")]).toEqual([digest, digest]);
+    expect(read(source)).toBe(present);
+    for (const role of ["source", "target"] as const) {
+      await played.copier.tidy(played.move, role);
+      await played.copier.discard(played.move, role);
+    }
+    const target = await fileOf("target", to);
+    expect([read(target), readdirSync(dirname(target)), existsSync(source)]).toEqual([present, [basename(target)], false]);
+    expect(statSync(target).blocks * 512).toBeLessThan(12 * MiB);
+    for (const [name, sum] of Object.entries(expected)) expect(await played.listSnapshot("target", name, listDisk)).toBe(sum);
+  });
 
   it("keeps extended attributes", async ({ skip }) => {
     const { played, fileOf } = await play("tree");

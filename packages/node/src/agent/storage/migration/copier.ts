@@ -47,8 +47,9 @@ export class NodeCopier implements Copier {
 
   async send(move: Move, { isLast, onProgress }: Pass, signal: AbortSignal): Promise<void> {
     const sites = await this.#sites(move, "source");
-    const since = Date.now() - unsettledMs;
     const before = this.#passes.get(move.id);
+    const since = Date.now() - unsettledMs;
+    if (before === undefined) for (const site of sites) await this.#sendSnapshots(move, site, onProgress, signal);
     const contents = await Promise.all(sites.map((site) => site.content()));
     // From now on a write through a mapping gives its file a new time.
     if (!isLast) await Promise.all(contents.map((content) => syncContent(content, signal)));
@@ -155,6 +156,8 @@ export class NodeCopier implements Copier {
     const from = await source?.content();
     if (target === undefined || from?.shape !== "disk")
       throw new Error("the volume holds more than the machine's disk; add --cold");
+    const [snapshot] = (await source?.listSnapshots()) ?? [];
+    if (snapshot !== undefined) throw new Error(`a mirror would lose the snapshot ${snapshot}; add --cold`);
     const to = await target.prepare(from);
     const runFolder = this.#ports.launcher.runFolder(task);
     const volume = task.template.volumes.find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
@@ -185,8 +188,43 @@ export class NodeCopier implements Copier {
     await withMonitor(runFolder, migrationMonitor, signal, (monitor) => endMirroring(monitor, move.id, role));
   }
 
-  #sites = ({ id, volumes }: Move, role: MoveRole): Promise<readonly Site[]> =>
-    Promise.all(volumes.map((volume) => Site.open(this.#ports, id, role, volume)));
+  /**
+   * Replays the snapshots that the target lacks, the oldest first: each is sent like a pass, and the target then takes a snapshot of its copy.
+   * So they share their blocks there too, and any driver can take those of any other.
+   */
+  async #sendSnapshots(move: Move, site: Site, onProgress: Pass["onProgress"], signal: AbortSignal): Promise<void> {
+    const volume = site.volume.id;
+    const names = await site.listSnapshots();
+    if (names.length === 0) return;
+    const { snapshots: taken } = await this.#request(move, { t: "ask", volume }, signal);
+    if (taken === undefined)
+      throw new Error(`the snapshots of ${volume} would be lost; upgrade the agent of ${move.target.node}`);
+    const sendOne = async (name: string, content: Content, digest: string): Promise<void> => {
+      const { shape, bytes, path } = content;
+      const totalBytes = shape === "disk" ? bytes : await measureTree(path, undefined, signal);
+      const began = performance.now();
+      const report = (sentBytes: number, offset = sentBytes): void => {
+        const bytesPerSecond = Math.round(sentBytes / Math.max(1, (performance.now() - began) / 1_000));
+        onProgress({ stage: "copy", totalBytes, remainingBytes: Math.max(0, totalBytes - offset), bytesPerSecond });
+      };
+      // `since: 0` has the next copy compare every file, since files of two snapshots may differ at the same size and time.
+      await this.#request(
+        move,
+        { t: "copy", volume, shape, bytes, since: 0, isResumed: false },
+        signal,
+        (connection, _answer, over) =>
+          sendContent(content, { connection, signal: over, bytesPerSecond: move.bytesPerSecond, onProgress: report }).catch(
+            (error: unknown) => this.#withTargetsFault(move, error, signal),
+          ),
+      );
+      await this.#request(move, { t: "snapshot", volume, name, digest }, signal);
+    };
+    for (const name of names.filter((each) => !taken.includes(each)))
+      await site.readSnapshot(name, (content, digest) => sendOne(name, content, digest), signal);
+  }
+
+  #sites = (move: Move, role: MoveRole): Promise<readonly Site[]> =>
+    Promise.all(move.volumes.map((volume) => Site.open(this.#ports, move, role, volume)));
 
   #notedDigests = ({ id }: Move, sites: readonly Site[]): Promise<readonly (string | undefined)[]> =>
     Promise.all(

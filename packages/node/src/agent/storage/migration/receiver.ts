@@ -9,9 +9,11 @@ import { syncContent, type Content, type Site } from "./site.ts";
 import { measureTree, receiveContent } from "./transfer.ts";
 
 export type Request =
-  | { readonly t: "ask" }
+  | { readonly t: "ask"; readonly volume?: string }
   /** The volume's bytes follow the answer. `isResumed`: the source does not know what the target has. */
   | ({ readonly t: "copy"; readonly volume: string; readonly since: number; readonly isResumed: boolean } & Omit<Content, "path">)
+  /** The `copy` before it has sent this snapshot's content, which has this checksum. */
+  | { readonly t: "snapshot"; readonly volume: string; readonly name: string; readonly digest: string }
   /** Each volume has had its `copy`. */
   | { readonly t: "end"; readonly isLast: boolean };
 
@@ -21,6 +23,8 @@ export interface Answer {
   /** To `ask`: it has had the last pass; and why the last `copy` has failed here. */
   readonly isComplete?: boolean;
   readonly fault?: string;
+  /** To `ask` with a volume: the snapshots that the target has of it. An agent before 0.7.0 takes none, and leaves this out. */
+  readonly snapshots?: readonly string[];
   /** To `copy`: what an earlier pass has left of a tree. */
   readonly heldBytes?: number;
 }
@@ -62,13 +66,17 @@ export class Receiver {
 
   async #serve(connection: Duplex, over: AbortController, signal: AbortSignal): Promise<void> {
     const request = JSON.parse(await readLine(connection, signal)) as Request;
-    if (request.t === "ask") return writeLine(connection, { isComplete: this.#isComplete, fault: this.#fault });
+    if (request.t === "ask") {
+      const snapshots = request.volume === undefined ? undefined : await this.#siteOf(request.volume).listSnapshots();
+      return writeLine(connection, { isComplete: this.#isComplete, fault: this.#fault, snapshots });
+    }
     // The source asks one thing at a time, so an earlier request is of an agent that has died.
     const earlier = this.#current;
     earlier.over.abort(new Error("another connection has taken over"));
     const work = earlier.ended.then(() => {
       signal.throwIfAborted();
       if (this.#isComplete) throw new Error("the copy is complete");
+      if (request.t === "snapshot") return this.#takeSnapshot(request, connection, signal);
       return request.t === "copy" ? this.#copy(request, connection, signal) : this.#end(request.isLast, connection, signal);
     });
     this.#current = { over, ended: work.catch(() => undefined).finally(() => over.abort()) };
@@ -77,8 +85,8 @@ export class Receiver {
 
   async #copy(request: Extract<Request, { t: "copy" }>, connection: Duplex, signal: AbortSignal): Promise<void> {
     const { volume, bytes, since, isResumed } = request;
-    const site = this.#sites.find((each) => each.volume.id === request.volume);
-    if (site === undefined || ![bytes, since].every(Number.isSafeInteger)) throw new Error("this is no volume of the migration");
+    const site = this.#siteOf(volume);
+    if (![bytes, since].every(Number.isSafeInteger)) throw new Error("the request has no valid size or time");
     this.#copied.delete(volume);
     this.#fault = "";
     const content = await site.prepare({ shape: request.shape === "disk" ? "disk" : "tree", bytes });
@@ -89,6 +97,18 @@ export class Receiver {
       () => this.#copied.add(volume),
       (error: unknown) => (this.#fault = reasonOf(error)),
     );
+  }
+
+  async #takeSnapshot({ volume, name, digest }: Extract<Request, { t: "snapshot" }>, connection: Duplex, signal: AbortSignal) {
+    if (!this.#copied.delete(volume)) throw new Error(this.#fault || `it has not had the content of snapshot ${name}`);
+    await this.#siteOf(volume).takeSnapshot(name, digest, signal);
+    writeLine(connection, {});
+  }
+
+  #siteOf(volume: string): Site {
+    const site = this.#sites.find((each) => each.volume.id === volume);
+    if (site === undefined) throw new Error("this is no volume of the migration");
+    return site;
   }
 
   async #end(isLast: boolean, connection: Duplex, signal: AbortSignal): Promise<void> {

@@ -2,16 +2,18 @@
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MoveRole, VolumeMove } from "@aether/core/internal/storage/migration/protocol";
+import { keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/storage/migration/protocol";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { isSamePlace, isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { noData, slow, type Disk } from "../drivers/content.ts";
+import { listTravellingSnapshots, noData, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
 import { DataNotes, migrationNotes, migrationNotesFolder } from "../drivers/data-notes.ts";
 import { markFolder } from "../drivers/epoch-mark.ts";
 import { forgetPromotion } from "../drivers/promotion-note.ts";
 import { locateVolume, type VolumeSources } from "../volumes/volumes.ts";
+import { Conversion } from "./conversion.ts";
+import type { Move } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { diskDigester, treeDigester } from "./workers.ts";
 
@@ -35,20 +37,22 @@ export class Site {
   readonly #role: MoveRole;
   readonly #storage: Storage;
   readonly #at: Located;
+  readonly #conversion: Conversion;
 
-  static async open(sources: VolumeSources, migration: string, role: MoveRole, volume: VolumeMove): Promise<Site> {
+  static async open(sources: VolumeSources, move: Move, role: MoveRole, volume: VolumeMove): Promise<Site> {
     return new Site(
       sources,
-      migration,
+      move,
       role,
       volume,
       await locateVolume(sources, volume.id, role === "source" ? volume.from : volume.to),
     );
   }
 
-  private constructor(sources: VolumeSources, migration: string, role: MoveRole, volume: VolumeMove, at: Located) {
+  private constructor(sources: VolumeSources, move: Move, role: MoveRole, volume: VolumeMove, at: Located) {
     this.#sources = sources;
-    this.#migration = migration;
+    this.#migration = move.id;
+    this.#conversion = new Conversion(move, role, volume, at.disks);
     this.#role = role;
     this.volume = volume;
     this.#at = at;
@@ -70,7 +74,38 @@ export class Site {
 
   async content(): Promise<Content> {
     if (!(await this.#at.disks.has(this.volume.id))) throw noData(this.volume.id);
+    if (this.#conversion.isImage) return readRawFile(await this.#conversion.openRaw());
     return this.#contentOf(await this.#at.disks.attachReader(this.volume.id));
+  }
+
+  /** The snapshots that are sent one by one, the oldest first. An image that stays an image has its snapshots inside. */
+  async listSnapshots(): Promise<readonly string[]> {
+    const { id } = this.volume;
+    if (keepsImage(this.volume) || !(await this.#at.disks.has(id))) return [];
+    return (await listTravellingSnapshots(this.#at.disks, id)).filter((name) => name !== this.#bookend);
+  }
+
+  /** `use` gets the snapshot's content, and its checksum. */
+  async readSnapshot(name: string, use: (content: Content, digest: string) => Promise<void>, signal: AbortSignal): Promise<void> {
+    const snapshot = await this.#at.disks.openSnapshot(this.volume.id, name);
+    try {
+      const content = await this.#contentOf(snapshot);
+      await use(content, await this.#read(content, "all", 0, signal));
+    } finally {
+      await snapshot.close();
+    }
+  }
+
+  /** The target has just been given the content of the source's snapshot, whose checksum is `digest`. */
+  async takeSnapshot(name: string, digest: string, signal: AbortSignal): Promise<void> {
+    const { id } = this.volume;
+    const content = await this.content();
+    await syncContent(content, signal);
+    if ((await this.#read(content, "all", 0, signal)) !== digest)
+      throw new Error(`the checksums of snapshot ${name} of ${id} differ; check both nodes' disks and memory`);
+    await refuseOverfill(this.#at.disks, 1, `the snapshots of ${id}`);
+    await this.#conversion.writeImage();
+    await this.#at.disks.takeSnapshot(id, name);
   }
 
   /** Makes the target's copy, or finds the one that this migration has begun. It never takes other data. */
@@ -79,7 +114,7 @@ export class Site {
     const { disks } = this.#at;
     const own = new DataNotes(this.#at);
     if (!(await this.has("filling"))) {
-      if (await disks.has(id)) throw new Error(`the node has other data of the volume ${id}; delete that there`);
+      if (await this.#conversion.hasOwnData()) throw new Error(`the node has other data of the volume ${id}; delete that there`);
       await own.set("tenant", tenant ?? "");
       if (this.#storage.location !== undefined && !isShared(this.#storage.driver)) await own.set("node", this.#sources.node);
       await this.#at.files.remove(migrationNotesFolder(this.#at.place, this.#storage));
@@ -88,7 +123,7 @@ export class Site {
     // The source's device may be larger than the volume, as LVM rounds up to its extents.
     const disk = await disks.attach(id, Math.max(sizeBytes, bytes), shape === "disk" ? "device" : "folder");
     if (shape === "tree" || disk.type === "device") return { shape, path: disk.path, bytes };
-    const path = join(disk.path, "disk.raw");
+    const path = this.#conversion.isImage ? await this.#conversion.openRaw() : join(disk.path, "disk.raw");
     await runTool("sh", ["-c", 'umask 77; exec truncate --size "$1" -- "$0"', path, String(bytes)]);
     return { shape, path, bytes };
   }
@@ -107,6 +142,7 @@ export class Site {
   async seal(signal: AbortSignal): Promise<string> {
     const syncing = this.#role === "target" ? this.content().then((content) => syncContent(content, signal)) : undefined;
     const [digest] = await Promise.all([this.digest("now", signal), syncing]);
+    await (this.#role === "target" ? this.#conversion.writeImage() : this.#conversion.dropRaw());
     if (this.#hasBookend) await this.#at.disks.takeSnapshot(this.volume.id, this.#bookend);
     return digest;
   }
@@ -122,13 +158,14 @@ export class Site {
       }
     }
     const content = await this.content();
-    if (this.#role === "source") return this.#read(content, "all", 0, signal);
+    if (this.#role === "source") return this.#read(content, "all", 0, signal).finally(() => this.#conversion.dropRaw());
     // A disk has no times to trust, so its seal has read every byte.
     if (content.shape === "tree") await this.#read(content, "unchanged", 0, signal);
     return null;
   }
 
   async tidy(): Promise<void> {
+    await this.#conversion.dropRaw();
     if (this.#hasBookend) await this.#at.disks.deleteSnapshot(this.volume.id, this.#bookend);
     const folder = dirname(this.#cache);
     for (const name of await listFolder(folder)) if (join(folder, name).startsWith(this.#cache)) await rm(join(folder, name));
@@ -143,7 +180,7 @@ export class Site {
     const order = volumesInView.get(this.#sources.view(), id);
     const bound = (order?.holders?.primary ?? node) === node ? order : undefined;
     if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.setClosed(false);
-    await disks.delete(id);
+    await (this.#conversion.sharesFolder ? this.#conversion.deleteOwnData() : disks.delete(id));
     if (bound === undefined || isShared(bound.driver)) await forgetPromotion(dataDir, id);
     if (bound === undefined || (await locateVolume(this.#sources, id, bound)).place !== place)
       await files.remove(markFolder(place));
@@ -172,6 +209,8 @@ export class Site {
 
   async #contentOf({ type, path }: Disk): Promise<Content> {
     if (type === "device") return { shape: "disk", path, bytes: Number(await runTool("blockdev", ["--getsize64", path])) };
+    // An image holds only the disk. The folder may also hold the image that is being made.
+    if (this.volume.to.driver === "qcow2" && !keepsImage(this.volume)) return readRawFile(join(path, "disk.raw"));
     const listing = "-mindepth 1 -maxdepth 1 ( -name disk.raw -type f -printf %s -o -printf x -quit )".split(" ");
     const found = this.volume.isMachine ? await runTool("find", [`${path}/`, ...listing]) : "";
     return /^\d+$/.test(found)
@@ -179,6 +218,12 @@ export class Site {
       : { shape: "tree", path, bytes: 0 };
   }
 }
+
+const readRawFile = async (path: string): Promise<Content> => ({
+  shape: "disk",
+  path,
+  bytes: Number(await runTool("stat", ["-c", "%s", "--", path])),
+});
 
 /** A disk's file is synced with its folder, which is new too. */
 export async function syncContent({ shape, path }: Content, signal: AbortSignal): Promise<void> {

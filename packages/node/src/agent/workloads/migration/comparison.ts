@@ -4,7 +4,11 @@
  */
 import { createHash, hash } from "node:crypto";
 import { noDisksDigest } from "@aether/core/internal/workloads/migration/protocol";
-import type { DiskSize } from "./control.ts";
+
+export interface DiskSize {
+  readonly id: string;
+  readonly bytes: number;
+}
 
 export interface Block {
   readonly drive: string;

@@ -1,11 +1,7 @@
 /** What the two agents say to each other beside QEMU's streams, as JSON lines (docs/internals/workloads/migration-nodes.md). */
 import type { Duplex } from "node:stream";
 import { Channel } from "../runtime/vm/channel.ts";
-
-export interface DiskSize {
-  readonly id: string;
-  readonly bytes: number;
-}
+import type { Block, DiskSize } from "./comparison.ts";
 
 export type ControlMessage =
   /** From the source: the next bytes of the seed, in base64. */
@@ -14,8 +10,8 @@ export type ControlMessage =
   | { readonly t: "peers"; readonly items: readonly string[] }
   /** From the same, in the pause: the next of the guest's tracked connections. An empty list ends them. */
   | { readonly t: "connections"; readonly items: readonly string[] }
-  /** From the target: it has the seed, and takes mirrors of these drives. */
-  | { readonly t: "ready"; readonly drives: readonly string[] }
+  /** From the target: it has the seed, and takes mirrors of these drives. Before 0.7.0 it takes no snapshots. */
+  | { readonly t: "ready"; readonly drives: readonly string[]; readonly takesSnapshots?: true }
   /** From the source: its mirrors have ended well, and its QEMU will not continue the guest by itself. */
   | { readonly t: "sent"; readonly pausedMs: number }
   /** The rest is said on the connection `checksums`. From the source: its mirrors are ready. The target's disks may be larger. */
@@ -23,7 +19,14 @@ export type ControlMessage =
   /** From both: of the next blocks (comparison.ts). */
   | { readonly t: "digests"; readonly digests: readonly string[] }
   /** From the source: the guest stands still, and the mirrors have ended. */
-  | { readonly t: "paused" };
+  | { readonly t: "paused" }
+  /** The rest is said on the connection `snapshots`. From the source: it asks for the `digests` of these blocks. */
+  | { readonly t: "blocks"; readonly blocks: readonly Block[] }
+  /** From the source: the next bytes of a firmware's file for the next snapshot, in base64. */
+  | { readonly t: "firmware"; readonly file: string; readonly bytes: string }
+  /** From the source: the target's disk equals this snapshot, and is flushed. The target answers `taken`. */
+  | { readonly t: "snapshot"; readonly volume: string; readonly name: string }
+  | { readonly t: "taken" };
 
 export const seedPieceBytes = 32 * 1024;
 /** With these many names or connections a message stays below the 64 KiB of a line. */
@@ -42,10 +45,12 @@ export class Control {
     this.#channel.socket.write(`${JSON.stringify(message)}\n`);
   }
 
+  next = async (): Promise<ControlMessage> => JSON.parse(await this.#line()) as ControlMessage;
+
   /** Skips messages of other kinds, which a later release may add. */
   async receive<T extends ControlMessage["t"]>(t: T): Promise<Extract<ControlMessage, { t: T }>> {
     for (;;) {
-      const message = JSON.parse(await this.#line()) as ControlMessage;
+      const message = await this.next();
       if (message.t === t) return message as Extract<ControlMessage, { t: T }>;
     }
   }

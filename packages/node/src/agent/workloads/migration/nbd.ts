@@ -1,5 +1,5 @@
 /**
- * Reads a drive through its QEMU's NBD server. That gives the content as a guest would see it, also of a qcow2 image that is open, and with
+ * Reads and writes a drive through its QEMU's NBD server. That gives the content as a guest would see it, also of a qcow2 image that is open, and with
  * what QEMU has not flushed yet. The messages are those of doc/proto.md in github.com/NetworkBlockDevice/nbd.
  */
 import { connect, type Socket } from "node:net";
@@ -10,7 +10,8 @@ import type { Drive, Monitor } from "../runtime/vm/monitor.ts";
 export const nbdSocket = "migration-disk";
 
 const options = { exportName: 1, structuredReply: 8 };
-const magic = { request: 0x25_60_95_13, chunk: 0x66_8e_33_ef };
+const magic = { request: 0x25_60_95_13, chunk: 0x66_8e_33_ef, simpleReply: 0x67_44_66_98 };
+const commands = { read: 0, write: 1, flush: 3, writeZeros: 6 };
 const chunkTypes = { data: 1, firstError: 2 ** 15 };
 
 /** Each export has the id of its drive as its name. `nbd-server-stop` ends them all. */
@@ -22,16 +23,17 @@ export async function exportDrives(monitor: Monitor, runFolder: string, drives: 
     await monitor.ask("block-export-add", { type: "nbd", id: `export-${id}`, "node-name": node, name: id, writable });
 }
 
-/** One read at a time. It has one buffer for all that arrives, so the agent's memory stays flat. */
-export class NbdReader {
+/** One request at a time. It has one buffer for all that arrives, so the agent's memory stays flat. */
+export class NbdClient {
   readonly #socket: Socket;
   readonly #drive: string;
   #unread = Buffer.alloc(0);
+  #sizeBytes = 0;
   #wake = (): void => undefined;
 
   /** The connection closes when `signal` aborts. */
-  static async open(path: string, drive: string, signal: AbortSignal): Promise<NbdReader> {
-    const reader = new NbdReader(path, drive, signal);
+  static async open(path: string, drive: string, signal: AbortSignal): Promise<NbdClient> {
+    const reader = new NbdClient(path, drive, signal);
     await reader.#take(18);
     // The client's flags: fixed newstyle, and no padding.
     reader.#socket.write(Buffer.of(0, 0, 0, 3));
@@ -39,7 +41,7 @@ export class NbdReader {
     reader.#sendOption(options.structuredReply, "");
     await reader.#take(20);
     reader.#sendOption(options.exportName, drive);
-    await reader.#take(10);
+    reader.#sizeBytes = (await reader.#take(10)).readUIntBE(2, 6);
     return reader;
   }
 
@@ -56,15 +58,49 @@ export class NbdReader {
     this.#socket.on("error", () => undefined).on("close", () => this.#wake());
   }
 
+  /** Beyond its end the drive reads as zeros. */
   async read(into: Buffer, offset: number): Promise<void> {
+    const bytes = Math.min(into.length, this.#sizeBytes - offset);
+    into.fill(0);
+    if (bytes <= 0) return;
+    this.#request(commands.read, offset, bytes);
+    await this.#takeReply(into, offset);
+  }
+
+  async write(content: Buffer, offset: number): Promise<void> {
+    this.#request(commands.write, offset, content.length);
+    this.#socket.write(content);
+    await this.#takeReply();
+  }
+
+  async writeZeros(bytes: number, offset: number): Promise<void> {
+    this.#request(commands.writeZeros, offset, bytes);
+    await this.#takeReply();
+  }
+
+  async flush(): Promise<void> {
+    this.#request(commands.flush, 0, 0);
+    await this.#takeReply();
+  }
+
+  #request(command: number, offset: number, bytes: number): void {
     const request = Buffer.alloc(28);
     request.writeUInt32BE(magic.request);
+    request.writeUInt16BE(command, 6);
     request.writeUIntBE(offset, 18, 6);
-    request.writeUInt32BE(into.length, 24);
+    request.writeUInt32BE(bytes, 24);
     this.#socket.write(request);
-    into.fill(0);
+  }
+
+  /** A request without data in its answer may get a simple reply, whose second field is an error's number. */
+  async #takeReply(into: Buffer = Buffer.alloc(0), offset = 0): Promise<void> {
     for (let isLast = false; !isLast;) {
-      const head = await this.#take(20);
+      const common = await this.#take(16);
+      if (common.readUInt32BE() === magic.simpleReply) {
+        if (common.readUInt32BE(4) !== 0 || into.length > 0) throw this.#failure;
+        return;
+      }
+      const head = Buffer.concat([common, await this.#take(4)]);
       const type = head.readUInt16BE(6);
       const bytes = head.readUInt32BE(16);
       if (head.readUInt32BE() !== magic.chunk || type >= chunkTypes.firstError || bytes > into.length + 8) throw this.#failure;
@@ -75,7 +111,7 @@ export class NbdReader {
   }
 
   get #failure(): Error {
-    return new Error(`QEMU could not read the disk ${this.#drive} for its checksum`);
+    return new Error(`QEMU could not read or write the disk ${this.#drive}; check the link, and the room on both nodes`);
   }
 
   #sendOption(option: number, text: string): void {

@@ -23,11 +23,12 @@ import { readMachine } from "../runtime/vm/machine-record.ts";
 import { Monitor, withMonitor, type Drive } from "../runtime/vm/monitor.ts";
 import type { Handover, WorkPorts } from "../tasks/ports.ts";
 import { reasonOf } from "../tasks/record.ts";
-import { findBlockers, refuseSnapshots } from "./blockers.ts";
+import { findBlockers } from "./blockers.ts";
 import { Control } from "./control.ts";
 import type { Departure, MigrationDriver, MigrationLink, Reception } from "./ports.ts";
 import { receiveMachine } from "./receive.ts";
 import { cancelSending, sendMachine } from "./send.ts";
+import { listSnapshotVolumes } from "./snapshot-volumes.ts";
 import { acceptThroughMembers, dialDirectly, dialThroughMembers, listenDirectly, parsePorts } from "./transport.ts";
 import type { Endpoint, Pairing, Purpose } from "./transport.ts";
 
@@ -69,14 +70,25 @@ export class QemuDriver implements MigrationDriver {
   async send(task: Task, departure: Departure): Promise<never> {
     const { view, signal } = departure;
     const runFolder = this.#ports.launcher.runFolder(task);
-    await refuseSnapshots(this.#ports, task);
+    const volumes = await listSnapshotVolumes(this.#ports, task, runFolder);
     const monitor = await Monitor.open(runFolder, migrationMonitor, signal);
     const dial = this.#dialler(departure);
     const control = new Control(await dial("control"), view.target.node);
     const { limits, target } = view;
     const isMirrored = isMirroredIn(task);
     const handover = await this.#handoverOf(task);
-    await sendMachine({ ...departure, handover, monitor, runFolder, control, peer: target.node, dial, limits, isMirrored });
+    await sendMachine({
+      ...departure,
+      handover,
+      monitor,
+      runFolder,
+      control,
+      peer: target.node,
+      dial,
+      limits,
+      isMirrored,
+      volumes,
+    });
     return Promise.race([control.untilBroken(), monitor.closed.then((error) => Promise.reject(error))]);
   }
 
@@ -95,6 +107,7 @@ export class QemuDriver implements MigrationDriver {
       peer: source.node,
       isMirrored: isMirroredIn(task),
       handover: await this.#handoverOf(task),
+      volumes: await listSnapshotVolumes(this.#ports, task, runFolder),
       isVerified: limits.verify === true,
       onPrepared: async (take) => {
         const ports = parsePorts(process.env["AETHER_MIGRATION_PORTS"]);

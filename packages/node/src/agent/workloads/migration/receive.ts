@@ -13,6 +13,7 @@ import { compareAll, compareRest } from "./comparison.ts";
 import { Control } from "./control.ts";
 import { exchangeDigests } from "./digests.ts";
 import { exportDrives, nbdSocket } from "./nbd.ts";
+import { receiveSnapshots, type SnapshotVolume } from "./snapshots.ts";
 import type { Purpose } from "./transport.ts";
 
 const sockets = { memory: "migration-memory", disk: nbdSocket };
@@ -24,6 +25,7 @@ export interface Receiving {
   /** The source's node. */
   readonly peer: string;
   readonly isMirrored: (drive: Drive) => boolean;
+  readonly volumes?: readonly SnapshotVolume[];
   readonly isVerified: boolean;
   readonly handover?: Handover | undefined;
   /** Ends all connections. */
@@ -48,16 +50,20 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
     // The kernel reports a failed write-back only to files that were open before it.
     for (const { file } of drives) files.push(await open(file));
     await prepareQemu(r, drives);
-    const dialled = { control: Promise.withResolvers<Control>(), checksums: Promise.withResolvers<Control>() };
+    const dialled = {
+      control: Promise.withResolvers<Control>(),
+      checksums: Promise.withResolvers<Control>(),
+      snapshots: Promise.withResolvers<Control>(),
+    };
     await r.onPrepared((purpose, connection) => {
-      if (purpose === "control" || purpose === "checksums") dialled[purpose].resolve(new Control(connection, r.peer));
+      if (purpose !== "memory" && purpose !== "disk") dialled[purpose].resolve(new Control(connection, r.peer));
       else joinSockets(connect({ path: join(runFolder, sockets[purpose]), allowHalfOpen: true, signal }), connection);
     });
     const receive = async (): Promise<Received> => {
       const control = await dialled.control.promise;
       await receiveSeed(control, join(runFolder, seedFile));
       await r.handover?.awaitPeers(await control.receiveList("peers"), signal);
-      control.send({ t: "ready", drives: drives.map(({ id }) => id) });
+      control.send({ t: "ready", drives: drives.map(({ id }) => id), takesSnapshots: true });
       const comparing = r.isVerified ? dialled.checksums.promise.then((each) => compareDisks(r, each)) : undefined;
       // QEMU's own `completed` is not enough: a source whose last write fails continues the guest, although all has arrived.
       const stopped = awaitSent(control, r.handover);
@@ -69,7 +75,8 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
       await Promise.all(files.map((file) => file.datasync()));
       return { stoppedAt, digest };
     };
-    return await Promise.race([receive(), monitor.closed.then((error) => Promise.reject(error))]);
+    const snapshots = dialled.snapshots.promise.then((control) => receiveSnapshots(control, r.volumes ?? [], runFolder, signal));
+    return await Promise.race([receive(), snapshots, monitor.closed.then((error) => Promise.reject(error))]);
   } finally {
     for (const file of files) file.close().catch(() => undefined);
   }

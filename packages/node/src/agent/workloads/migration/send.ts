@@ -17,6 +17,7 @@ import { exchangeDigests } from "./digests.ts";
 import { blockingOptions, whileWritesFlow } from "./held-writes.ts";
 import { exportDrives } from "./nbd.ts";
 import { mirrorProgress, watchProgress } from "./progress.ts";
+import { SnapshotSender, type SnapshotVolume } from "./snapshots.ts";
 import type { Purpose } from "./transport.ts";
 
 export interface Sending {
@@ -27,6 +28,8 @@ export interface Sending {
   readonly peer: string;
   /** The drives that the target cannot open itself. */
   readonly isMirrored: (drive: Drive) => boolean;
+  /** The local volumes, whose snapshots go along. */
+  readonly volumes?: readonly SnapshotVolume[];
   readonly limits: MigrationLimits;
   readonly handover?: Handover | undefined;
   /** Ends all connections, and the monitor's. */
@@ -78,21 +81,30 @@ export async function sendMachine(s: Sending): Promise<void> {
   const theirs = ready.drives.toSorted().join();
   if (ours !== theirs) throw new Error(`the machine has the local disks [${ours}], and the target expects [${theirs}]`);
 
+  const snapshots = await prepareSnapshots(s, drives, ready.takesSnapshots === true);
+  if (snapshots !== undefined) await snapshots.sendSnapshots();
+  const replayed = snapshots?.drives ?? [];
+  const readsDisks = s.limits.verify === true || replayed.length > 0;
+
   let stoppedAt = 0;
   monitor.onEvent = (name) => void (name === "STOP" && (stoppedAt = performance.now()));
   const send = async (): Promise<void> => {
-    await mirrorDrives(s, drives);
+    await mirrorDrives(s, drives, replayed);
+    if (readsDisks) await exportDrives(monitor, s.runFolder, drives, false);
+    const sendRestInPause = await snapshots?.sendPresent();
     const compareInPause = s.limits.verify ? await compareDisks(s, drives) : undefined;
     await sendMemory(s, drives.length);
     s.onSwitchover();
     if (s.handover !== undefined) control.sendList("connections", await s.handover.readConnections());
     await endMirrors(monitor, drives);
+    await sendRestInPause?.();
     await compareInPause?.();
+    if (readsDisks) await monitor.ask("nbd-server-stop");
     await monitor.ask("migrate-continue", { state: "pre-switchover" });
     const info = await monitor.watch("query-migrate", hasEnded);
     if (info.status !== "completed") throw failureOf(info);
   };
-  await Promise.race([s.limits.verify ? whileWritesFlow(monitor, s.peer, send) : send(), control.untilBroken()]);
+  await Promise.race([readsDisks ? whileWritesFlow(monitor, s.peer, send) : send(), control.untilBroken()]);
   control.send({ t: "sent", pausedMs: Math.round(performance.now() - stoppedAt) });
 }
 
@@ -117,12 +129,28 @@ export async function cancelSending(monitor: Monitor): Promise<boolean> {
   return status === "postmigrate";
 }
 
-/** Resolves when each mirror has caught up. It then follows the guest's writes. */
-async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void> {
+/** Undefined if no volume has snapshots. The source's data is deleted afterwards, and the leader may not know of every snapshot. */
+async function prepareSnapshots(s: Sending, drives: readonly Drive[], isTaken: boolean): Promise<SnapshotSender | undefined> {
+  const all = await Promise.all((s.volumes ?? []).map(async (volume) => ({ volume, names: await volume.list() })));
+  const replays = all.filter(({ names }) => names.length > 0);
+  const [first] = replays;
+  if (first === undefined) return undefined;
+  if (!isTaken) throw new Error(`the snapshots of its volume ${first.volume.id} would be lost; upgrade the agent of ${s.peer}`);
+  const control = new Control(await s.dial("snapshots"), s.peer);
+  const link = { ...s, control, bytesPerSecond: s.limits.bytesPerSecond, offerDisk: () => offerSocket(s, "disk") };
+  return new SnapshotSender(link, replays, drives);
+}
+
+/** Resolves when each mirror has caught up. It then follows the guest's writes. The mirror of a `replayed` drive does only that. */
+async function mirrorDrives(s: Sending, drives: readonly Drive[], replayed: readonly Drive[]): Promise<void> {
   const { monitor, limits } = s;
   const speed = Math.ceil((limits.bytesPerSecond ?? 0) / drives.length);
   for (const { id, bytes, isOverlay } of drives) {
     const name = prefix + id;
+    const isReplayed = replayed.some((drive) => drive.id === id);
+    // A linked clone's base is a backing file too, but only the image below a root disk that is no volume is on the target already.
+    const isOnImage = isOverlay && s.volumes?.some(({ drive }) => drive === id) !== true;
+    const extent = isOnImage ? "top" : "full";
     const server = { type: "unix", path: await offerSocket(s, "disk") };
     // The target's device may be larger, as LVM rounds up to its extents, and a mirror demands equal sizes.
     const file = { driver: "nbd", server, export: id, discard: "unmap" };
@@ -131,10 +159,10 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
       "job-id": name,
       device: id,
       target: name,
-      sync: isOverlay ? "top" : "full",
+      sync: isReplayed ? "none" : extent,
       speed,
       "auto-dismiss": false,
-      ...(limits.verify && blockingOptions(speed)),
+      ...((limits.verify === true || isReplayed) && blockingOptions(speed)),
     });
   }
   const report = watchProgress(s.onProgress);
@@ -161,7 +189,6 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
     const next = `${countMax > 0 ? "try again when the guest writes less, or " : ""}check both nodes' disks and memory`;
     throw new Error(`the checksums of the copy on ${peer} differ from those of the source, ${where}; ${next}`);
   };
-  await exportDrives(monitor, runFolder, drives, false);
   control.send({ t: "compare", disks: drives.map(({ id, bytes }) => ({ id, bytes })) });
   const report = watchProgress(s.onProgress);
   const began = performance.now();
@@ -180,7 +207,6 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
     const { own, unequal } = await compareRest(comparison, digest);
     refuseUnequal(unequal, 0);
     s.onChecksum(own);
-    await monitor.ask("nbd-server-stop");
   };
 }
 

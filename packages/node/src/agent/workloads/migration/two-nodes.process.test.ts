@@ -6,6 +6,7 @@ import { machineNeeds } from "@aether/core/internal/workloads/placement/machine-
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { hashFile } from "../../../host/hash-file.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { loadDriver } from "../../storage/drivers/list.ts";
 import { probeNeed } from "../bid/needs.ts";
@@ -167,14 +168,24 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
     await expectAllWrites();
   });
 
-  it("leaves alone a volume's snapshots at the source, and other data at the target", async () => {
-    const driver = await loadDriver(nodes.home.dataDir, { driver: "qcow2" });
-    await driver.takeSnapshot("web.0.qcow2", "before");
-    await nodes.transfer();
-    expect((await nodes.home.untilState(nodes.id, "failed")).why).toMatch(/snapshots of its volume web.0.qcow2 would be lost/);
-    await nodes.decide("aborted");
-    await driver.deleteSnapshot("web.0.qcow2", "before");
+  it("takes a volume's snapshots along while it writes", async () => {
+    const volumes = ["folder", "qcow2"] as const;
+    const driverOf = (driver: "folder" | "qcow2") => loadDriver(nodes.home.dataDir, { driver });
+    async function readSnapshot(driver: "folder" | "qcow2"): Promise<string> {
+      const { path, close } = await (await driverOf(driver)).openSnapshot(`web.0.${driver}`, "before");
+      return hashFile(join(path, "disk.raw")).finally(close);
+    }
+    for (const driver of volumes) await (await driverOf(driver)).takeSnapshot(`web.0.${driver}`, "before");
+    const before = await Promise.all(volumes.map(readSnapshot));
+    await nodes.handOver(verified);
+    const acknowledged = lastWritten();
+    await nodes.decide("committed");
+    await expectAllWrites(acknowledged);
+    expect(await Promise.all(volumes.map(readSnapshot))).toEqual(before);
+    for (const driver of volumes) await (await driverOf(driver)).deleteSnapshot(`web.0.${driver}`, "before");
+  });
 
+  it("leaves alone other data at the target", async () => {
     const foreign = join(nodes.other.dataDir, "volumes/web.0.qcow2");
     mkdirSync(foreign);
     await nodes.begin();

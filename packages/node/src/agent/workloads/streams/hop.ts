@@ -18,7 +18,7 @@ export type StreamFrame =
   | ({ readonly t: "fault" } & Omit<Rejection, "rejected">);
 
 /** A migration has one connection for `control`, one for `memory`, one `disk` for each mirror, and `checksums` if it is verified. */
-export const migrationPurposes = ["control", "memory", "disk", "checksums"] as const;
+export const migrationPurposes = ["control", "memory", "disk", "checksums", "snapshots"] as const;
 
 /** The first frame of such a connection, from the source to the member and from there to the target. */
 export interface MigrationOrder {

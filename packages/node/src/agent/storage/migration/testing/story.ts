@@ -40,6 +40,14 @@ export class PlayedMove {
   has = async (role: MoveRole): Promise<boolean> => (await this.#driverOf(role)).has(this.#volume.id);
   snapshotsOf = async (role: MoveRole) => (await this.#driverOf(role)).listSnapshots(this.#volume.id);
 
+  takeSnapshot = async (name: string) => (await this.#driverOf("source")).takeSnapshot(this.#volume.id, name);
+
+  /** What the script prints of the snapshot's folder, or of a machine's disk in it. */
+  async listSnapshot(role: MoveRole, name: string, script: string): Promise<string> {
+    const { type, path, close } = await (await this.#driverOf(role)).openSnapshot(this.#volume.id, name);
+    return Promise.resolve(sh(script, this.#volume.isMachine && type === "folder" ? `${path}/disk.raw` : path)).finally(close);
+  }
+
   /** Starts the target. Call it again for a new agent. */
   async start(): Promise<void> {
     this.#agent.abort(new Error("the agent has died"));
@@ -98,22 +106,30 @@ const changeTree = `cd "$1"; touch -r same-size stamp; echo new >same-size; touc
 const listTree = String.raw`cd "$1"; find . -printf '%p %y %m %U:%G %Ts %l\n' | LC_ALL=C sort
   find . -type f -printf '%p %n ' -exec sh -c 'md5sum <"$0"' {} \; | LC_ALL=C sort`;
 const writeDisk = `for at in $2; do head -c 70000 /dev/urandom | dd of="$1" bs=4096 seek=$at conv=notrunc,fsync status=none; done`;
-const listDisk = `head -c ${32 * MiB} "$1" | md5sum`;
+export const listDisk = `head -c ${32 * MiB} "$1" | md5sum`;
 
 /** A tree and a machine's disk change after a first pass, arrive whole, pass the full verification while in use, and leave nothing behind. */
-export async function moveStory(dataDir: string, from: Storage, to: Storage): Promise<void> {
+export async function moveStory(dataDir: string, from: Storage, to: Storage, withSnapshots = false): Promise<void> {
   for (const isMachine of [false, true]) {
     const played = new PlayedMove(dataDir, from, to, isMachine);
     try {
       const source = await played.pathOf("source");
       if (isMachine) sh(`[ -b "$1" ] || truncate -s 32M "$1"; ${writeDisk}`, source, "0 1000 8100");
       else sh(makeTree, source);
+      const list = isMachine ? listDisk : listTree;
+      const snapshots: Record<string, string> = {};
+      for (const name of withSnapshots ? ["older", "newer"] : []) {
+        sh(isMachine ? writeDisk : `cd "$1"; echo ${name} >mapped; touch -d 2001-02-03 mapped`, source, "1000");
+        await played.takeSnapshot(name);
+        snapshots[name] = await played.listSnapshot("source", name, list);
+      }
+      // A write through a mapping keeps only a time that is recent.
+      if (!isMachine) sh(`touch "$1/same-size"`, source);
       await played.start();
       await played.send(false);
       sh(isMachine ? writeDisk : changeTree, source, "3 5000");
       const digest = await played.commit();
       const target = await played.pathOf("target");
-      const list = isMachine ? listDisk : listTree;
       assert.equal(sh(list, target), sh(list, source));
       const usedBlocks = Number(sh(`stat -L -c %b "$1"`, isMachine ? target : `${target}/sparse`));
       assert.ok(usedBlocks * 512 < 4 * MiB, `holes stay holes, but ${usedBlocks} blocks are used`);
@@ -124,9 +140,11 @@ export async function moveStory(dataDir: string, from: Storage, to: Storage): Pr
         await played.copier.discard(played.move, role);
       }
       assert.deepEqual(
-        [await played.has("source"), await played.has("target"), await played.snapshotsOf("target")],
-        [false, true, []],
+        [await played.has("source"), await played.has("target"), (await played.snapshotsOf("target")).map(({ name }) => name)],
+        [false, true, Object.keys(snapshots)],
       );
+      for (const [name, listed] of Object.entries(snapshots))
+        assert.equal(await played.listSnapshot("target", name, list), listed);
     } finally {
       await played.dispose();
     }

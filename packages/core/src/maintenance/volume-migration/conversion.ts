@@ -1,0 +1,43 @@
+/** The rules for a migration that converts a disk from or to qcow2, or takes snapshots along. Both need feature level 7. */
+import { agentLevelOf } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "../../storage/migration/protocol.ts";
+import type { Volume } from "../../storage/volume/state.ts";
+import { whySnapshotsStay } from "../../workloads/scheduler/travelling-snapshots.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import type { Storage } from "../../workloads/spec/storage.ts";
+
+const level = 7;
+
+/** `spec` is that of the instance which wants the volume, if any does. */
+export function validateConversion(
+  world: World,
+  { id, row }: Volume,
+  spec: WorkloadSpec | undefined,
+  to: Storage,
+): Rejection | null {
+  if (featureLevelOf(world) < level || agentLevelOf(world, row.node) < level)
+    return reject(
+      "feature_level",
+      `a conversion from or to qcow2 needs feature level ${level}, and an agent of 0.7.0 on ${row.node}`,
+      "see: aether cluster upgrade --help",
+    );
+  if (to.driver !== "qcow2" || spec?.template.vm?.engine === "qemu") return null;
+  // Nothing else shows that the volume holds only a disk, and an image has no room for other files.
+  if (spec === undefined) return reject("conflict", `no machine has ${id}`, "attach it to its machine, and stop that");
+  return reject("conflict", "only a virtual machine under QEMU can use qcow2", "name another driver");
+}
+
+/** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
+export function whyNotReceiver(world: World, move: VolumeMove, source: string, node: string): string | null {
+  const isOlder = agentLevelOf(world, node) < level;
+  // Only the source knows whether an image is a linked clone, which an older agent would refuse to start.
+  const mayBeLinked = keepsImage(move) && featureLevelOf(world) >= level && agentLevelOf(world, source) >= level;
+  if (isOlder && (convertsImage(move) || mayBeLinked)) return "its agent is older than 0.7.0";
+  // The folder's own snapshots and backups would include the image that the source keeps in it.
+  if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")
+    return "the raw disk would lie in the folder of the image; name another node, or another --location";
+  return whySnapshotsStay(world, move.id, node, keepsImage(move));
+}
