@@ -79,6 +79,11 @@ describe.skipIf(!hasDpkg || !isLinux)("the Debian package (skipped without dpkg-
     expect(text).toContain("\nEnvironmentFile=-/etc/aether/agent.env\n");
   });
 
+  it("keeps needrestart from its units", () => {
+    expect(readFileSync(join(tree, "etc/needrestart/conf.d/aether.conf"), "utf8")).toContain("{qr(^aether)} = 0;");
+    expect(run("dpkg-deb", "--info", file, "conffiles").stdout).toBe("/etc/needrestart/conf.d/aether.conf\n");
+  });
+
   it("is the same, byte for byte, when it is made again", () => {
     expect(sha256(make("second"))).toBe(sha256(file));
   });

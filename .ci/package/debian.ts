@@ -17,6 +17,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { agentUnitText } from "../../packages/cli/src/base/bundle/agent-unit.ts";
+import { needrestartException } from "../../packages/core/src/kernel/needrestart.ts";
 import { systemFolder } from "../../packages/node/src/agent/folder.ts";
 import { moduleFiles } from "../../packages/node/src/cluster/upgrade/modules.ts";
 import { agentNodeOptions, daemonNodeOptions } from "../../packages/node/src/base/process/node-options.ts";
@@ -108,6 +109,7 @@ function putShell(o: DebianOptions, tree: string): void {
   put(tree, "usr/lib/systemd/system/aetherd.service", template("aetherd.service"));
   const agent = [`/${home}/bin/node`, ...agentNodeOptions, `/${home}/dist/aetherd.js`, "agent"] as const;
   put(tree, "usr/lib/systemd/system/aether-agent.service", agentUnitText(agent, systemFolder));
+  put(tree, needrestartException.path, needrestartException.text);
 }
 
 const compress = (text: string | Buffer): Buffer => gzipSync(text, { level: 9 });
@@ -162,6 +164,7 @@ function putControl(o: DebianOptions, tree: string): void {
     "",
   ].join("\n");
   put(tree, "DEBIAN/control", control);
+  put(tree, "DEBIAN/conffiles", `${needrestartException.path}\n`);
   const files = names.filter((name) => statSync(name).isFile()).toSorted();
   put(tree, "DEBIAN/md5sums", files.map((name) => `${md5(name)}  ${name.slice(tree.length + 1)}\n`).join(""));
   for (const script of ["postinst", "prerm", "postrm"]) put(tree, `DEBIAN/${script}`, template(script), 0o755);

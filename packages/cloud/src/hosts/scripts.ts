@@ -1,4 +1,5 @@
 /** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/cluster/hosts.md has their files. */
+import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Installation } from "./installations.ts";
 
@@ -112,6 +113,7 @@ if ! ${isClaimedBy(record.id)}; then
   {
     printf 'path %s\\n' /etc/aether ${unitFile} ${unitFile}.d
     has_bundle || echo path /opt/aether
+    [ ! -d /etc/needrestart ] || [ -e ${needrestartException.path} ] || echo path ${needrestartException.path}
     id aether >/dev/null 2>&1 || echo user aether
     if [ -e /var/lib/aether ]; then echo content /var/lib/aether; else echo path /var/lib/aether; fi
   } >/etc/aether.new/installed
@@ -119,6 +121,10 @@ if ! ${isClaimedBy(record.id)}; then
   ${writeFile("/etc/aether.new/uninstall.sh", "0755", uninstallScript)}
   ${writeFile("/etc/aether.new/instance.json", "0644", recordText(record))}
   mv -T /etc/aether.new /etc/aether
+fi
+if [ -d /etc/needrestart ] && [ ! -e ${needrestartException.path} ]; then
+  mkdir -p /etc/needrestart/conf.d
+  ${writeFile(needrestartException.path, "0644", needrestartException.text)}
 fi
 `;
 

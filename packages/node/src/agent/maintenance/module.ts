@@ -1,11 +1,22 @@
 /** An agent's part in reboots and operations. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { AgentModule } from "../module-contract.ts";
 import { WithHostControl } from "./host-control/with-host-control.ts";
 import { Executor } from "./operation/executor.ts";
 import { kindsOn } from "./operation/handlers.ts";
+import { exemptFromNeedrestart } from "./needrestart.ts";
 
 export const maintenanceModule: AgentModule = ({ host, options, work, stored, bootId, agent, signal, stopAgent }, inner) => {
   const { reboot = "off", root = "/", releases } = host;
+  if (process.getuid?.() === 0 && existsSync(join(root, "run/systemd/system")))
+    exemptFromNeedrestart(root).catch((error: unknown) =>
+      host.log.warn("needrestart-not-configured", {
+        why: errorText(error),
+        next: "add `$nrconf{override_rc}{qr(^aether)} = 0;` to needrestart's configuration",
+      }),
+    );
   const hostWork = new WithHostControl(inner, stored, { ...options, bootId, reboot, access: () => agent().access });
   const kinds = kindsOn({
     ...options,

@@ -133,6 +133,8 @@ export function workUnitProperties(ownUnit: string | undefined, denied = ""): re
     "Type=exec",
     "Delegate=yes",
     "TasksMax=infinity",
+    // `systemctl restart`, as needrestart runs it after an upgrade, would end every workload. A shutdown still stops the unit.
+    "RefuseManualStop=yes",
     // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
     ...(ownUnit?.startsWith("aether") === true ? [`Before=${ownUnit}`, "After=network.target"] : []),
     ...sharedProperties(denied),
