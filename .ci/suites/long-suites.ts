@@ -21,6 +21,13 @@ export const longSuites: readonly Suite[] = [
     covers: ["packages/cli/templates", "packages/cli/src/delivery/templates", ...domains("storage")],
   },
   {
+    name: "rust-coreutils",
+    about: "the agent's tests of workloads and volumes again, with the Rust coreutils",
+    cost: "core",
+    process: [".ci/tools/rust-coreutils.process.test.ts"],
+    covers: ["packages/node/src/agent/workloads/runtime", "packages/node/src/agent/storage", ".ci/tools"],
+  },
+  {
     name: "lab",
     about: "two emulated machines, from empty disks to nodes",
     cost: "alone",

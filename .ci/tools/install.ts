@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { isOnPath, toolsFolder } from "./environment.ts";
+import { isOnPath, rustCoreutils, toolsFolder } from "./environment.ts";
 import { programs, tools, type Tool } from "./table.ts";
 
 const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive", LC_ALL: "C" };
@@ -38,6 +38,7 @@ for (const tool of tools) {
   if (tool.conda !== undefined && !hasEnvironment(tool))
     attempt("micromamba", ["create", "-y", "-q", "-p", folderOf(tool), "-c", "conda-forge", tool.conda]);
 }
+wrapRustCoreutils();
 attempt("sh", ["fixtures/workloads/vm-image/build.sh"]);
 report();
 
@@ -45,10 +46,38 @@ function unpack(tool: Tool, names: readonly string[]): void {
   const folder = folderOf(tool);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
+  const options = tool.release === undefined ? [] : openRelease(tool.release, join(folder, "apt"));
   const isDone =
-    attempt("apt-get", ["download", "-qq", ...names], folder) &&
+    attempt("apt-get", [...options, "download", "-qq", ...names], folder) &&
     listDebs(tool).every((deb) => attempt("dpkg-deb", ["-x", deb, folder]));
-  if (!isDone) rmSync(folder, { recursive: true });
+  rmSync(isDone ? join(folder, "apt") : folder, { recursive: true, force: true });
+}
+
+/** Fetches the lists of another release into `state`, and returns the options with which apt reads them. This computer's own stay as they are. */
+function openRelease(release: string, state: string): readonly string[] {
+  mkdirSync(join(state, "lists/partial"), { recursive: true });
+  const source = `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian ${release} main\n`;
+  writeFileSync(join(state, "sources.list"), source);
+  const options = [
+    `Dir::Etc::SourceList=${state}/sources.list`,
+    "Dir::Etc::SourceParts=-",
+    `Dir::State::Lists=${state}/lists`,
+    "Dir::State::status=/dev/null",
+    `Dir::Cache=${state}`,
+    "Acquire::Languages=none",
+  ].flatMap((option) => ["-o", option]);
+  attempt("apt-get", [...options, "update", "-qq"]);
+  return options;
+}
+
+/** They need the libc of their release. The scripts work wherever the folder is mounted. `cp`, `mv` and `rm` stay GNU's, as on Ubuntu 26.04. */
+function wrapRustCoreutils(): void {
+  const links = "usr/lib/cargo/bin/coreutils";
+  const libraries = "usr/lib/x86_64-linux-gnu";
+  if (!existsSync(join(rustCoreutils, libraries))) return;
+  const loader = `"\${0%/*}/${libraries}/ld-linux-x86-64.so.2" --library-path "\${0%/*}/${libraries}"`;
+  for (const name of readdirSync(join(rustCoreutils, links)).filter((one) => !["cp", "mv", "rm"].includes(one)))
+    writeFileSync(join(rustCoreutils, name), `#!/bin/sh\nexec ${loader} "\${0%/*}/${links}/${name}" "$@"\n`, { mode: 0o755 });
 }
 
 function installPackages(): void {

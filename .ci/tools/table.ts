@@ -9,6 +9,8 @@ export interface Tool {
   readonly bare?: readonly string[];
   /** Debian packages that are only unpacked into `folder`: installed, they would start a server or configure this computer. */
   readonly unpack?: readonly string[];
+  /** The release of Debian from which `unpack` comes, if it is not this computer's. */
+  readonly release?: string;
   /** Whether the packages that the unpacked ones depend on are installed. */
   readonly withDependencies?: true;
   /** A package of conda-forge, where Debian has none that is new enough. It gets `folder` as its environment. */
@@ -42,6 +44,12 @@ export const tools: readonly Tool[] = [
   { for: "folders shared with virtual machines", apt: ["virtiofsd"] },
   { for: "TPMs of virtual machines", bare: ["swtpm"] },
   { for: "the installer and the lab", apt: ["mtools", "xorriso", "ovmf", "fdisk", "dosfstools"] },
+  {
+    for: "workloads and volumes with the Rust coreutils",
+    unpack: ["rust-coreutils", "libc6"],
+    release: "trixie",
+    folder: "aether-uutils",
+  },
   { for: "inventories", apt: ["ansible-core"] },
   { for: "the fake BMC", apt: ["redfishtool"] },
   { for: "the fakes of Hetzner and AWS", apt: ["hcloud-cli", "awscli"] },

@@ -34,7 +34,8 @@ const sysctlPath = (key: string): string =>
 async function planModule(host: LauncherHost, name: string): Promise<readonly Step[]> {
   if (existsSync(join(host.root, "sys/module", name.replaceAll("-", "_")))) return [];
   // An alias, or a module that is built in and has no parameters, is not in /sys/module.
-  if ((await host.run(["modprobe", "--dry-run", "--first-time", name])).stderr.includes("already in kernel")) return [];
+  const wouldLoad = async (...options: string[]) => (await host.run(["modprobe", "--dry-run", ...options, name])).code === 0;
+  if (!(await wouldLoad("--first-time")) && (await wouldLoad())) return [];
   const apply = async (): Promise<void> => void (await runChecked(host, ["modprobe", name]));
   return [{ text: `the module ${name} is not loaded: load it`, noWayBack: "it stays loaded until the next boot", apply }];
 }

@@ -1,4 +1,5 @@
 /** What sshd itself says that its settings are, and whether they let a user in. */
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { matchesList } from "@aether/core/internal/identity/signature/trust";
@@ -14,7 +15,7 @@ export const anyUser = "-";
 
 /** A text says why sshd cannot tell. The connection comes from the address of the operator's session, if that is known. */
 export async function askSshd(
-  host: Pick<LauncherHost, "run">,
+  host: Pick<LauncherHost, "run" | "root">,
   user: string,
   file = "/etc/ssh/sshd_config",
 ): Promise<SshdSettings | string> {
@@ -22,7 +23,8 @@ export async function askSshd(
   const words = ["-f", file, "-C", `user=${user},host=${address},addr=${address},laddr=${local},lport=${port}`];
   const tested = await host.run(["sshd", "-T", ...words]);
   // A server that its socket starts has no /run/sshd until then. -G, from OpenSSH 9.3 on, does not need it.
-  const { code, stdout } = tested.stderr.includes("/run/sshd") ? await host.run(["sshd", "-G", ...words]) : tested;
+  const lacksRunFolder = tested.code !== 0 && !existsSync(join(host.root, "run/sshd"));
+  const { code, stdout } = lacksRunFolder ? await host.run(["sshd", "-G", ...words]) : tested;
   return code === 0 ? stdout.trim().split("\n") : lastLines(tested.stderr);
 }
 

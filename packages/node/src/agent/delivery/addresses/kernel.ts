@@ -5,7 +5,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { ProxyFolder } from "../ingress/proxy-folder.ts";
-import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { failureMessage, ifNotInstalled, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Forward } from "./table.ts";
 
@@ -105,7 +105,9 @@ export async function clearStaleTables({ path }: ProxyFolder): Promise<void> {
 const deleteTable = (name: string) => failureMessage(tool("nft", "delete", "table", "ip", name));
 
 async function unroute(hosts: readonly string[]): Promise<void> {
-  for (const host of hosts) await route("delete", host).catch(tolerate(/No such process|not permitted|not installed/));
+  const isAbsent = async (host: string): Promise<boolean> =>
+    !(await tool("ip", "route", "show", "table", "local", "exact", `${host}/32`).catch(ifNotInstalled));
+  for (const host of hosts) await route("delete", host).catch(tolerateIf(() => process.getuid?.() !== 0 || isAbsent(host)));
 }
 
 /** `match` narrows each rule to some callers. */

@@ -3,7 +3,7 @@ import { createHmac } from "node:crypto";
 import { networkInterfaces } from "node:os";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 
 export const loopbackHost = (key: string, purpose: string): string => `127.${octetsOf(key, purpose).join(".")}`;
 
@@ -24,9 +24,11 @@ function octetsOf(key: string, purpose: string): readonly [number, number, numbe
 
 /** Resolves with false if the computer has that address already. */
 export async function addToLoopback(host: string): Promise<boolean> {
-  const failure = await failureMessage(runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]));
-  if (failure !== null && !/File exists|already assigned/.test(failure)) throw new Error(failure);
-  return failure === null;
+  const isThere = async (): Promise<boolean> =>
+    (await runTool("ip", ["address", "show", "dev", "lo", "to", `${host}/32`])) !== "";
+  return (
+    (await runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]).catch(tolerateIf(isThere))) !== null
+  );
 }
 
 export async function removeFromLoopback(host: string): Promise<void> {

@@ -7,7 +7,7 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { firewalldFile } from "../../folder.ts";
 import { hostInterface } from "../../host-interface.ts";
-import { tolerate } from "../../workloads/runtime/tool.ts";
+import { ifNotInstalled } from "../../workloads/runtime/tool.ts";
 import type { Programs } from "../programs.ts";
 
 interface Zone {
@@ -51,7 +51,7 @@ export class Firewalld {
   async close(): Promise<void> {
     if (!existsSync(this.#marker)) return;
     for (const command of (await this.#isRunning()) ? [running, permanent] : [offline]) {
-      const zones = await this.#listZones(command).catch(tolerate(/is not installed/));
+      const zones = await this.#listZones(command).catch(ifNotInstalled);
       for (const { name, ownRules, hasRouter } of zones ?? []) {
         for (const rule of ownRules) await this.#change(command, name, `--remove-rich-rule=${rule}`);
         if (hasRouter) await this.#change(command, name, `--remove-interface=${hostInterface}`);

@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { macAddress } from "../../workloads/runtime/mac-address.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { tolerate } from "../../workloads/runtime/tool.ts";
+import { exitsWithZero, tolerateIf } from "../../workloads/runtime/tool.ts";
 import { isInterface, makeTap } from "../../workloads/runtime/vlan.ts";
 import { answerDhcp, parseDhcp } from "../../workloads/runtime/vm/bridge/dhcp.ts";
 import { openFrames } from "../../workloads/runtime/vm/bridge/frames.ts";
@@ -61,9 +61,10 @@ export class GuestDhcp {
     const deletion = [`link delete dev ${dhcpTapOf(task)}`];
     if (isInterface(dhcpTapOf(task))) await this.#host.ip(deletion);
     // After a boot there is neither the tap nor, perhaps, the router.
-    const isGone = tolerate(/Cannot find device|cannot open/);
-    await this.#router.run(["nft", "--file", "-"], withoutTable(task)).catch(isGone);
-    await this.#router.ip(deletion).catch(isGone);
+    const ifRouterLacks = (device: string) =>
+      tolerateIf(async () => !(await exitsWithZero(this.#router.run(["ip", "link", "show", "dev", device]))));
+    await this.#router.run(["nft", "--file", "-"], withoutTable(task)).catch(ifRouterLacks("lo"));
+    await this.#router.ip(deletion).catch(ifRouterLacks(dhcpTapOf(task)));
   }
 }
 

@@ -5,7 +5,7 @@
 import { hash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { ProxyFolder, waitUntil } from "../../delivery/ingress/proxy-folder.ts";
-import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { exitsWithZero, failureMessage, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
 import { Programs } from "../programs.ts";
 import type { Device, KernelState } from "./ports.ts";
 
@@ -52,9 +52,10 @@ export class TunnelInterface {
     const birthplace = this.#device === "direct" ? [] : ["-netns", this.#namespace];
     const name = this.#firstName;
     await this.end();
-    await ip(...birthplace, "link", "delete", name).catch(tolerate(/Cannot find device/));
+    if (await exitsWithZero(ip(...birthplace, "link", "show", "dev", name))) await ip(...birthplace, "link", "delete", name);
     const added = await ip(...birthplace, "link", "add", name, "type", "wireguard").catch(
-      tolerate(/Unknown device type|not supported/i),
+      // By now the kernel has loaded the module, if it has one.
+      tolerateIf(() => !existsSync("/sys/module/wireguard")),
     );
     if (added === null) await this.#startProcess();
     const move = this.#device === "direct" ? ["netns", this.#namespace] : [];

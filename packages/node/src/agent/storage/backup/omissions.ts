@@ -24,7 +24,7 @@ export class Omissions {
     for (let at = 0; at < this.#unexplained.length; at += batch) {
       const some = this.#unexplained.slice(at, at + batch);
       const paths = some.map(({ unexplained: item = "" }) => (isAbsolute(item) ? item : `${folder}/${item}`));
-      const place = await runTool("sh", ["-c", placeOfFirstPresent, "sh", ...paths]);
+      const place = await runTool(process.execPath, ["--eval", placeOfFirstPresent, "--", ...paths]);
       if (place !== "") return some[Number(place)] ?? null;
     }
     const [gone] = this.#unexplained;
@@ -32,7 +32,11 @@ export class Omissions {
   }
 }
 
-/** Prints the index of the first path that exists. A file that cannot be examined, as in an unreadable folder, counts as present. */
-const placeOfFirstPresent = `at=0; for path; do
-  case $(stat -c there -- "$path" 2>&1) in *": No such file or directory") ;; *) echo $at; break ;; esac; at=$((at + 1))
-done`;
+/**
+ * Prints the index of the first path that exists. A file that cannot be examined, as in an unreadable folder, counts as present. It runs in a
+ * child process, because a file server may hold it up.
+ */
+const placeOfFirstPresent = `const at = process.argv.slice(1).findIndex((path) => {
+  try { fs.lstatSync(path); return true; } catch (error) { return error.code !== "ENOENT"; }
+});
+if (at >= 0) console.log(String(at));`;

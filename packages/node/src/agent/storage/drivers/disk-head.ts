@@ -1,14 +1,13 @@
 /** The first bytes of a disk's file. A child process reads them: the file may be on a file server. */
-import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { unlessMissing } from "../../workloads/runtime/host-files.ts";
 
 /** A raw disk counts as blank if this many bytes at its start are zero. LVM zeroes as much of a new volume. */
 export const headBytes = 4096;
 
 /** Zeros where the file is missing or shorter. `from` must lie within it. */
 export async function readHead(file: string, from = 0, bytes = headBytes): Promise<Buffer> {
-  const hex = await runTool("od", ["-An", "-v", "-tx1", `-j${from}`, `-N${bytes}`, "--", file]).catch(
-    tolerate(/No such file or directory$/),
-  );
+  const hex = await unlessMissing(file, () => runTool("od", ["-An", "-v", "-tx1", `-j${from}`, `-N${bytes}`, "--", file]));
   return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], bytes);
 }
 

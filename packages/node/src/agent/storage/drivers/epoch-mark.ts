@@ -4,7 +4,8 @@ import { dirname, join } from "node:path";
 import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
-import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";
 
 export const epochText = ({ generation, index }: Epoch): string => `${generation}.${index}`;
 
@@ -33,13 +34,12 @@ const limit = { timeout: 30_000 };
 
 /** Node has four threads for files, and a call that a file server holds up cannot be ended. A child process can. */
 export const childProcesses: MarkFiles = {
-  names: async (folder) =>
-    (await runTool("ls", ["--", folder], limit).catch(tolerate(/No such file or directory$/)))?.split("\n") ?? [],
+  names: async (folder) => (await unlessMissing(folder, () => runTool("ls", ["--", folder], limit)))?.split("\n") ?? [],
   async create(file) {
     await runTool("mkdir", ["-p", "-m", "700", "--", dirname(file)], limit);
     await runTool("touch", ["--", file], limit);
     // A higher claim may have deleted the file already.
-    await runTool("sync", ["--", dirname(file), dirname(dirname(file))], limit);
+    await syncPaths([dirname(file), dirname(dirname(file))], limit);
   },
   remove: async (path) => void (await runTool("rm", ["-rf", "--", path], limit)),
 };

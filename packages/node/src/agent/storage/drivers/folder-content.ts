@@ -6,9 +6,10 @@
 import { randomUUID } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
-import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
 import { checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
+import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";
 
 export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 /** Holds only what may be thrown away: unfinished copies, and what is being deleted. */
@@ -47,7 +48,7 @@ export abstract class FolderContent implements VolumeContent {
     await makeFolder(folder);
     await runTool("find", [folder, ...childFolders, "-empty", "-delete"]);
     await makeFolder(join(folder, checkedName(name)));
-    await runTool("sync", ["--", folder, dirname(folder)]);
+    await syncPaths([folder, dirname(folder)]);
   }
 
   async listSnapshots(id: string): Promise<readonly Snapshot[]> {
@@ -139,8 +140,8 @@ export async function withScratch(place: string, work: (folder: string) => Promi
 export async function clearScratch(place: string): Promise<void> {
   const trash = trashFolder(place);
   await removeFolder(trash);
-  if ((await runTool("mv", ["-T", "--", scratchFolder(place), trash]).catch(tolerate(/No such file or directory$/))) !== null)
-    await removeFolder(trash);
+  const scratch = scratchFolder(place);
+  if ((await unlessMissing(scratch, () => runTool("mv", ["-T", "--", scratch, trash]))) !== null) await removeFolder(trash);
 }
 
 /** Moves the folder into the scratch folder, so that it vanishes in one step. `clearScratch` deletes it later. */
@@ -153,7 +154,7 @@ async function discard(place: string, path: string): Promise<void> {
 /** Renames, and syncs both parent folders. */
 export async function move(from: string, to: string): Promise<void> {
   await runTool("mv", ["-T", "--", from, to]);
-  await runTool("sync", ["--", dirname(from), dirname(to)]);
+  await syncPaths([dirname(from), dirname(to)]);
 }
 
 /** With owners, modes, links, holes and extended attributes. Blocks are shared where the file system can. */
@@ -176,4 +177,4 @@ export const isFolder = async (path: string): Promise<boolean> => (await readFil
 export const isFile = async (path: string): Promise<boolean> => (await readFileType(path))?.startsWith("regular") === true;
 
 const readFileType = (path: string): Promise<string | null> =>
-  runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }).catch(tolerate(/No such file or directory$/));
+  unlessMissing(path, () => runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }));

@@ -22,6 +22,7 @@ import {
 } from "./content.ts";
 import { lvm } from "./lvm-command.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
+import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
 interface LogicalVolume {
   readonly bytes: number;
@@ -226,7 +227,7 @@ export class LvmDriver implements DiskDriver {
       await this.#create(staging, bytes, type);
       await fill(staging);
       await this.#unmount(staging);
-      await runTool("sync", ["--", this.#device(staging)], slow);
+      await syncPaths([this.#device(staging)], slow);
       // After the commit a full group would leave the volume unusable until somebody makes room.
       await refuseOverfill(this, await this.measureSwap(id), "the new data beside the volume's snapshots");
       await lvm("lvrename", this.#group, staging, restoredOf(id));

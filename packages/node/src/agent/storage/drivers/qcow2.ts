@@ -22,6 +22,7 @@ import {
 import { readSnapshotSize, refuseChangedHeader } from "./disk-head.ts";
 import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
+import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
 interface ImageInfo {
   readonly "virtual-size": number;
@@ -131,7 +132,7 @@ async function stageRawImage(temporary: string, folder: string, fill: (stage: Di
   const raw = join(temporary, "disk.raw");
   await fill({ type: "folder", path: temporary });
   if (!(await isFile(raw))) throw new Error("this is not a machine's disk: it has no file disk.raw");
-  await runTool("sync", ["--", raw], slow);
+  await syncPaths([raw], slow);
   await move(raw, restoredIn(folder));
 }
 
@@ -149,7 +150,7 @@ async function finishRestore(folder: string): Promise<void> {
     await convert(image, "-n");
   } else await convert(`${image}.new`).then(() => move(`${image}.new`, image));
   await runTool("rm", ["--", raw]);
-  await runTool("sync", ["--", folder]);
+  await syncPaths([folder]);
 }
 
 export async function growImage(image: string, bytes: number): Promise<void> {

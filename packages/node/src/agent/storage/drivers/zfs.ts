@@ -2,7 +2,7 @@
 import { realpath } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { failureMessage, runTool, tolerate, ToolError } from "../../workloads/runtime/tool.ts";
+import { failureMessage, ifNotInstalled, runTool, tolerate, ToolError } from "../../workloads/runtime/tool.ts";
 import {
   checkedName,
   hasSnapshot,
@@ -19,6 +19,7 @@ import {
 } from "./content.ts";
 import { copyTree } from "./folder-content.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
+import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
 export const zfs = (...words: readonly string[]) => runTool("zfs", words);
 export const property = (name: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", name, dataset);
@@ -280,7 +281,7 @@ async function copy(from: Disk, to: Disk, signal?: AbortSignal): Promise<void> {
 
 /** Waits until all earlier writes are in the pool, and their space is counted. Taking a snapshot does that, so one is taken and destroyed. */
 async function flushToPool({ type, path }: Disk, dataset: string): Promise<void> {
-  if (type === "device") await runTool("sync", ["--", path], slow);
+  if (type === "device") await syncPaths([path], slow);
   await zfs("snapshot", `${dataset}@aether_sync`).catch(tolerate(/already exists/));
   await whenIdle("destroy", `${dataset}@aether_sync`);
 }
@@ -328,7 +329,7 @@ async function awaitLink(devices: string, dataset: string): Promise<string> {
 async function isDeviceOf(dataset: string, device: string): Promise<boolean> {
   for (const program of ["zvol_id", "/usr/lib/udev/zvol_id", "/lib/udev/zvol_id"]) {
     const name = await runTool(program, [device])
-      .catch(tolerate(/is not installed/))
+      .catch(ifNotInstalled)
       .catch(() => "");
     if (name !== null) return name === dataset;
   }

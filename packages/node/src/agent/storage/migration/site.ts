@@ -16,6 +16,7 @@ import { Conversion } from "./conversion.ts";
 import type { Move } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { diskDigester, treeDigester } from "./workers.ts";
+import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
 /** A machine's raw disk, which is a device or the only file of a folder; or a tree of files, whose `bytes` are 0. */
 export interface Content {
@@ -227,6 +228,6 @@ const readRawFile = async (path: string): Promise<Content> => ({
 
 /** A disk's file is synced with its folder, which is new too. */
 export async function syncContent({ shape, path }: Content, signal: AbortSignal): Promise<void> {
-  const words = shape === "tree" ? ["--file-system", path] : ["--", path, dirname(path), dirname(dirname(path))];
-  await runTool("sync", words, { ...slow, signal });
+  if (shape === "tree") await runTool("sync", ["--file-system", path], { ...slow, signal });
+  else await syncPaths([path, dirname(path), dirname(dirname(path))], { ...slow, signal });
 }

@@ -9,7 +9,7 @@ export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
  * The shim: it runs the workload, writes and rotates its log, kills what it leaves behind, and stores its exit code in the file `exit`.
  * It runs in the task's folder, with the workload's cgroup as $1, its own as $2, AETHER_MARK as $3, its `endedFile` as $4 and the
  * `daemonCgroup` as $5; each may be empty. The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without
- * buffering, and a full disk only loses lines.
+ * buffering, and a full disk only loses lines. Without `notrunc` the Rust dd empties the log when it reads nothing.
  */
 export const shimScript = `exec 3>&2 2>/dev/null
 [ -z "$2" ] || echo 0 >"$2/cgroup.procs"
@@ -29,7 +29,7 @@ trap : TERM HUP
   fi
 } | {
   trap '' TERM HUP
-  while copied=$(dd bs=8192 count=256 2>&1 >>${logName}) || copied=$(dd bs=8192 count=16 2>&1 >/dev/null); do
+  while copied=$(dd bs=8192 count=256 conv=notrunc 2>&1 >>${logName}) || copied=$(dd bs=8192 count=16 2>&1 >/dev/null); do
     case $copied in 0+0*) break ;; esac
     [ "$(wc -c <${logName})" -ge ${logBytesMax} ] && mv ${logName} ${logName}.1
   done

@@ -13,7 +13,9 @@ export class ToolError extends Error {
   }
 }
 
-interface ToolOptions {
+export class NotInstalled extends ToolError {}
+
+export interface ToolOptions {
   readonly cwd?: string;
   readonly signal?: AbortSignal;
   readonly timeout?: number;
@@ -38,7 +40,7 @@ export async function runTool(program: string, words: readonly string[], options
   const feed = (stdin: Writable) => (input === undefined ? stdin.destroy() : stdin.on("error", () => undefined).end(input));
   const { error, stdout, stderr } = await runToEnd(program, words, settings, feed);
   if (error === null) return stdout.trim();
-  if (error.code === "ENOENT") throw new ToolError(`${program} is not installed`, null);
+  if (error.code === "ENOENT") throw new NotInstalled(`${program} is not installed`, null);
   const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;
   throw new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null);
 }
@@ -49,7 +51,34 @@ export const nft = (...words: readonly string[]) => runTool("nft", words, { time
 export const lastWords = (text: string): string =>
   ([...text.matchAll(/^Error: (.*)/gm)].at(-1)?.[1] ?? text).trim().replaceAll(/\s+/g, " ").slice(-320);
 
-/** For `catch`: a ToolError whose message matches becomes null, and any other error is thrown again. */
+/** For `catch`: a ToolError becomes null if the state, read after the failure, is as wanted. Any other error is thrown again. */
+export const tolerateIf =
+  (isAsWanted: () => boolean | Promise<boolean>) =>
+  async (error: unknown): Promise<null> => {
+    if (error instanceof ToolError && (await isAsWanted())) return null;
+    throw error;
+  };
+
+/** For `catch`: null if the program is not installed. */
+export function ifNotInstalled(error: unknown): null {
+  if (error instanceof NotInstalled) return null;
+  throw error;
+}
+
+/** For a program that answers a question by its exit code. Rejects if it gave no answer, as after a timeout. */
+export const exitsWithZero = (attempt: Promise<unknown>): Promise<boolean> =>
+  attempt.then(
+    () => true,
+    (error: unknown) => {
+      if (error instanceof ToolError && error.exitCode !== null) return false;
+      throw error;
+    },
+  );
+
+/**
+ * For `catch`: a ToolError whose message matches becomes null. Messages differ between implementations and releases, so this is only for the
+ * places that .ci/watches/error-texts.test.ts lists.
+ */
 export const tolerate =
   (message: RegExp) =>
   (error: unknown): null => {

@@ -6,9 +6,11 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { runTool, tolerate } from "./tool.ts";
+import { runTool, tolerateIf } from "./tool.ts";
 
 const ip = (...words: readonly string[]) => runTool("ip", words);
+/** For `catch` after `ip link add`: the interface may be there already. */
+export const ifInterface = (name: string) => tolerateIf(() => isInterface(name));
 
 /** Makes the VLAN's bridge and resolves with its name. Null: there is no VLAN, or this node has no uplink. */
 export async function tenantBridge(vlan: number | null): Promise<string | null> {
@@ -16,11 +18,10 @@ export async function tenantBridge(vlan: number | null): Promise<string | null> 
   if (vlan === null || !uplink) return null;
   const bridge = `aether-br${vlan}`;
   const tagged = `aether-vl${vlan}`;
-  const exists = tolerate(/File exists|already exists/);
   try {
     await ip("link", "set", "dev", uplink, "up");
-    await ip("link", "add", "link", uplink, "name", tagged, "type", "vlan", "id", String(vlan)).catch(exists);
-    await ip("link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0").catch(exists);
+    await ip("link", "add", "link", uplink, "name", tagged, "type", "vlan", "id", String(vlan)).catch(ifInterface(tagged));
+    await ip("link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0").catch(ifInterface(bridge));
     await bringUp(bridge);
     await bringUp(tagged, "master", bridge);
     return bridge;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { removeTree } from "../remove-tree.ts";
 import type { Inputs, Task } from "../runtime.ts";
-import { runTool, tolerate } from "../tool.ts";
+import { runTool, tolerateIf } from "../tool.ts";
 import { containerName, podman } from "./podman.ts";
 
 /** podman reads lines of up to 64 KiB. */
@@ -64,6 +64,8 @@ export async function moveBundle(task: Pick<Task, "id" | "folder">, inMemory: st
 export async function removeSecrets(task: Task): Promise<void> {
   const secrets = textIn(secretList(task)).match(/\S+/g);
   if (secrets === null) return;
-  await podman("secret", "rm", ...secrets).catch(tolerate(/no such secret/));
+  const areGone = async (): Promise<boolean> =>
+    (await podman("secret", "ls", "--format={{.Name}}")).split("\n").every((name) => !secrets.includes(name));
+  await podman("secret", "rm", ...secrets).catch(tolerateIf(areGone));
   await rm(secretList(task), { force: true });
 }

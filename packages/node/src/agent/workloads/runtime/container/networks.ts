@@ -1,14 +1,14 @@
 /** podman's networks: an isolated one with NAT for each tenant, and one on the bridge of each VLAN. They stay until the node leaves. */
 import { isIPv6 } from "node:net";
 import type { Task } from "../runtime.ts";
-import { tolerate } from "../tool.ts";
+import { exitsWithZero, tolerateIf } from "../tool.ts";
 import { tenantBridge } from "../vlan.ts";
 import { podman } from "./podman.ts";
 
 export const natName = (tenant: string | null): string => (tenant === null ? "aether" : `aether.${tenant}`);
 const natOptions = ["--opt=isolate=true", "--disable-dns"];
 const create = (name: string, options: readonly string[]) =>
-  podman("network", "create", ...options, name).catch(tolerate(/already exists/));
+  podman("network", "create", ...options, name).catch(tolerateIf(() => exitsWithZero(podman("network", "exists", name))));
 
 const knownSubnets = new Map<string | null, readonly string[]>();
 

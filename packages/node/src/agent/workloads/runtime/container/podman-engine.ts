@@ -12,7 +12,7 @@ import { macAddress } from "../mac-address.ts";
 import { isAlive, processOf } from "../processes.ts";
 import type { Inputs, Observation, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
-import { failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
+import { failureMessage, ifNotInstalled, runTool, toolEnvironment } from "../tool.ts";
 import { startMsMax, type Engine } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { natName, Networks } from "./networks.ts";
@@ -117,10 +117,7 @@ export class PodmanEngine implements Engine {
   /** It tries twice: when conmon was killed, the first attempt only notices that. */
   async remove(task: Task): Promise<void> {
     const remove = () => podman("rm", "--force", "--ignore", "--volumes", "--time=0", containerName(task));
-    if ((await this.#launcher.observe(task)).state !== "absent")
-      await remove()
-        .catch(remove)
-        .catch(tolerate(/^podman is not installed/));
+    if ((await this.#launcher.observe(task)).state !== "absent") await remove().catch(remove).catch(ifNotInstalled);
     await removeSecrets(task);
   }
 

@@ -7,6 +7,7 @@ import { runTool } from "../tool.ts";
 import { ask, endBlockJob, endDiskCopy, listJobs, tuning, type MachineDisk } from "./disk-copy.ts";
 import { lendToEngine } from "./engine-user.ts";
 import { listDrives, withMonitor } from "./monitor.ts";
+import { syncPaths } from "../host-files.ts";
 
 export interface DiskBackup {
   /** Resolves when the file is complete. An abort ends the job. */
@@ -53,7 +54,7 @@ export async function beginDiskBackup({ runFolder, drive }: MachineDisk, file: s
       // QEMU writes whole clusters, and no zeros at the end.
       await runTool("truncate", ["--size", String(source.bytes), "--", file]);
       // A file server may report a failed write only now.
-      await runTool("sync", ["--", file], { signal, timeout: 0 });
+      await syncPaths([file], { signal, timeout: 0 });
     },
   };
 }

@@ -12,6 +12,7 @@ import { isFile, move } from "../../../storage/drivers/folder-content.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
 import { asUser, type EngineUser } from "./engine-user.ts";
+import { syncPaths } from "../host-files.ts";
 
 export interface Uefi {
   readonly code: string;
@@ -83,7 +84,7 @@ export async function prepareUefi(task: Task): Promise<Uefi | undefined> {
   if (builds[0] === undefined) throw new Error(lackOfUefi(isSecure));
   if (!(await isFile(file))) {
     await runTool("install", ["-m", "600", "--", builds[0].template, `${file}.new`]);
-    await runTool("sync", ["--", `${file}.new`]);
+    await syncPaths([`${file}.new`]);
     await move(`${file}.new`, file);
   }
   const bytes = Number(await runTool("stat", ["-c", "%s", "--", file]));

@@ -10,6 +10,7 @@ import { memoryMiB } from "./hardware.ts";
 import { lackOfCpu, probeQemu } from "./machine-record.ts";
 import type { Monitor } from "./monitor.ts";
 import { seedFile } from "./seed.ts";
+import { syncPaths } from "../host-files.ts";
 
 type Entry = Task["template"]["volumes"][number];
 
@@ -58,7 +59,7 @@ export async function prepareEmptyDisks(task: Task, machine: MachineRecord, sign
     await (disk.format === "raw"
       ? runTool("truncate", ["--size", bytes, "--", disk.file])
       : runTool("qemu-img", ["create", "-f", "qcow2", disk.file, bytes], { signal }));
-    await runTool("sync", ["--", disk.file, join(disk.file, "..")]);
+    await syncPaths([disk.file, join(disk.file, "..")]);
   }
 }
 

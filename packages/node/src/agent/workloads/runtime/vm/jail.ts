@@ -79,7 +79,9 @@ async function prepareJail(runFolder: string, uid: number, files: readonly Engin
 function showFile({ path, use }: EngineFile, target: string, uid: number): string {
   const source = quoted(path);
   const chown = `chown +${uid}:+${uid} --`;
-  if (use === "device") return `mknod -m 600 ${target} b $(stat -Lc '0x%t 0x%T' -- ${source}); ${chown} ${target}`;
+  // The Rust mknod takes only decimal numbers.
+  if (use === "device")
+    return `mknod -m 600 ${target} b $(printf '%d ' $(stat -Lc '0x%t 0x%T' -- ${source})); ${chown} ${target}`;
   const mount = `touch ${target}; mount -n -o bind${use === "write" ? "" : ",ro"} -- ${source} ${target}`;
   return use === "secret" ? `${chown} ${source}; ${mount}` : mount;
 }

@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
 import { textIn } from "../../../../monitoring/telemetry/reading.ts";
-import { runTool, tolerate } from "../../tool.ts";
-import { bringUp } from "../../vlan.ts";
+import { runTool } from "../../tool.ts";
+import { bringUp, ifInterface } from "../../vlan.ts";
 
 type Segment = Pick<Nic, "interface" | "vlan">;
 
@@ -117,12 +117,13 @@ export async function ensureBridge(segment: Segment): Promise<BridgePlan> {
   const plan = await readPlan(segment);
   const { bridge, port, tagged } = plan;
   if (port === undefined) return plan;
-  const exists = tolerate(/File exists|already exists/);
   if (tagged !== undefined) {
     await ip("link", "set", "dev", tagged.parent, "up");
-    await ip("link", "add", "link", tagged.parent, "name", port, "type", "vlan", "id", String(tagged.vlan)).catch(exists);
+    await ip("link", "add", "link", tagged.parent, "name", port, "type", "vlan", "id", String(tagged.vlan)).catch(
+      ifInterface(port),
+    );
   }
-  await ip("link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0").catch(exists);
+  await ip("link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0").catch(ifInterface(bridge));
   await bringUp(bridge);
   await bringUp(port, "master", bridge);
   return plan;
