@@ -1,5 +1,6 @@
 /** The files that a backup lacks. Those that a running program has deleted meanwhile are no loss; any other one is. */
 import { isAbsolute } from "node:path";
+import { installedNode } from "../../installed-program.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { omissionIn, type Omission } from "./restic-output.ts";
 
@@ -24,7 +25,7 @@ export class Omissions {
     for (let at = 0; at < this.#unexplained.length; at += batch) {
       const some = this.#unexplained.slice(at, at + batch);
       const paths = some.map(({ unexplained: item = "" }) => (isAbsolute(item) ? item : `${folder}/${item}`));
-      const place = await runTool(process.execPath, ["--eval", placeOfFirstPresent, "--", ...paths]);
+      const place = await runTool(installedNode(), ["--eval", placeOfFirstPresent, "--", ...paths]);
       if (place !== "") return some[Number(place)] ?? null;
     }
     const [gone] = this.#unexplained;

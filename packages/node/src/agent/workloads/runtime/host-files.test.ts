@@ -37,5 +37,5 @@ it("a folder that another node makes meanwhile is read", async () => {
 it("a file that cannot be synced does not pass for durable", async () => {
   await syncPaths([join(folder, "file"), folder]);
   // The kernel refuses fsync on this device.
-  await expect(syncPaths(["/dev/null"])).rejects.toThrow("sync failed");
+  await expect(syncPaths(["/dev/null"])).rejects.toThrow(/sync.*\/dev\/null/);
 });

@@ -3,6 +3,7 @@
  * four threads for files, and cannot end a call that hangs.
  */
 import { basename, dirname, resolve } from "node:path";
+import { installedNode } from "../../installed-program.ts";
 import { runTool, ToolError, type ToolOptions } from "./tool.ts";
 
 const limit = { timeout: 30_000 };
@@ -38,17 +39,17 @@ async function isProvedMissing(path: string): Promise<boolean> {
 }
 
 /**
- * Makes files, folders and devices durable, and rejects if a write has failed. Given only paths, the Rust `sync` waits for every disk of the host
- * and reports no error. There `--data` finds the error and flushes a device, and `--file-system` writes names, owners and modes.
+ * Makes files, folders and devices durable, and rejects if a write has failed. The Rust `sync` waits for every disk of the host instead, and
+ * reports no error. Without GNU's, a Node process does the work, which takes longer to start.
  */
 export async function syncPaths(paths: readonly string[], options: ToolOptions = {}): Promise<void> {
-  if (await isGnuSync()) {
-    await runTool("sync", ["--", ...paths], options);
-    return;
-  }
-  await runTool("sync", ["--data", "--", ...paths], options);
-  await runTool("sync", ["--file-system", "--", ...paths], options);
+  if (await isGnuSync()) await runTool("sync", ["--", ...paths], options);
+  else await runTool(installedNode(), ["--eval", syncEach, "--", ...paths], options);
 }
+
+const syncEach = `for (const path of process.argv.slice(1)) {
+  try { fs.fsyncSync(fs.openSync(path)); } catch (error) { console.error("cannot sync", path, error.message); process.exit(1); }
+}`;
 
 async function isGnuSync(): Promise<boolean> {
   const searchPath = process.env["PATH"];
