@@ -2,7 +2,7 @@
 import { failedAs } from "../contract/failure.ts";
 import type { Clock } from "../contract/clock.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
+import { withProcessors, distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, InstanceType } from "./catalogue.ts";
 import type { Images } from "./images.ts";
@@ -30,7 +30,14 @@ export async function offerChecks(parts: OfferParts, wanted: Wanted, signal: Abo
     Promise.all(sizes.map((size, at) => typeCheck(parts.catalogue, wanted, offered, types, { size, isFirst: at === 0 }, signal))),
     Promise.all(distinct(machines, ({ image }) => image).map((image) => imageChecks(parts, wanted.region, image, types, signal))),
   ]);
-  return [...zoneChecks(machines, offered), ...byType, ...images.flat()];
+  return [
+    ...zoneChecks(machines, offered),
+    ...byType,
+    ...withProcessors(
+      images.flat(),
+      types.flatMap(({ architectures }) => architectures),
+    ),
+  ];
 }
 
 /** For each size (an instance type's name), the zones that offer it. A size that the region lacks has no entry. */

@@ -4,7 +4,7 @@
  */
 import { asked, seen } from "../contract/asked.ts";
 import { nearestNames, nearestOffers, sizeText } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import { withProcessors, distinct, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { imageReference, zoneNumber } from "./create-body.ts";
 import { readerHint, type Place } from "./preflight-parts.ts";
@@ -30,7 +30,7 @@ export async function machineChecks(place: Place, signal: AbortSignal): Promise<
     ...zones.map((zone) => zoneCheck(zone, options.region, all, sold, sizes)),
     ...sizes.map((size) => sizeCheck(place, size, sizes, validZones, all)),
     ...quotas,
-    ...images.flat(),
+    ...withProcessors(images.flat(), sold.map(architectureOf)),
   ];
 }
 

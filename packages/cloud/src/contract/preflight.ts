@@ -43,6 +43,10 @@ export const refused = (check: string, detail: string, hint: string): PreflightC
 
 export const verdictOf = ({ ok, verdict }: Pick<PreflightCheck, "ok" | "verdict">): Verdict => verdict ?? (ok ? "ok" : "no");
 
+/** Notes the sizes' processors, so that the caller can compare them with the bundle's. */
+export const withProcessors = (checks: readonly PreflightCheck[], processors: readonly string[]): readonly PreflightCheck[] =>
+  checks.map((check, at) => (at === 0 ? { ...check, processors } : check));
+
 /** Each value once, in the order of the machines. What is undefined is left out. */
 export const distinct = <M, A>(machines: readonly M[], part: (machine: M) => A | readonly A[] | undefined): readonly A[] => [
   ...new Set(machines.flatMap((machine) => part(machine) ?? []) as readonly A[]),

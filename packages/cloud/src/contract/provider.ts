@@ -252,6 +252,8 @@ export interface PreflightCheck {
   readonly verdict?: Verdict;
   /** What a person can do: a key of the cluster file with a value that the vendor has now, or a command. */
   readonly hint?: string;
+  /** In a cloud's first check of the image: the processors of all sizes, in the vendor's words. */
+  readonly processors?: readonly string[];
 }
 
 /** The vendor's own prices of machines, before taxes, without addresses and traffic. */

@@ -3,7 +3,7 @@
  * instead. A lookup through `asked` ends as "found", "absent", or "unasked" if it is not permitted.
  */
 import { nearestNames, nearestOffers, sizeText } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import { withProcessors, distinct, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { asked, seen, type Asked } from "../contract/asked.ts";
 import { diskTypeFor, refusesDisk } from "./disks.ts";
@@ -50,7 +50,10 @@ export async function machineChecks(place: Place, region: Region, signal: AbortS
   return [
     ...zones.map((zone) => zoneCheck(zone, regionZones, offers, sizes)),
     ...types,
-    ...images.flat(),
+    ...withProcessors(
+      images.flat(),
+      offers.flatMap(({ type }) => (type.kind === "found" ? (type.value.architecture ?? "X86_64") : [])),
+    ),
     ...disks,
     ...quotaChecks(place, region, offers),
   ];

@@ -1,7 +1,7 @@
 /** Preflight checks of locations, server types and images. A check that fails suggests an alternative that Hetzner sells. */
 import { failedAs } from "../contract/failure.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
+import { withProcessors, distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { extractPrices, type Catalogue, type Image, type Location, type ServerType } from "./catalogue.ts";
 
@@ -23,7 +23,10 @@ export async function offerChecks(shop: Shop, signal: AbortSignal): Promise<read
   return [
     ...distinct(machines, ({ zone }) => zone).map((zone) => locationCheck(shop, zone, known)),
     ...sizes.map((size, at) => typeCheck(shop, size, at === 0 ? "instance_type" : "other_instance_types")),
-    ...checksByImage.flat(),
+    ...withProcessors(
+      checksByImage.flat(),
+      known.map(({ architecture }) => architecture),
+    ),
   ];
 }
 

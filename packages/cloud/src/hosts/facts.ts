@@ -29,6 +29,10 @@ export interface HostFacts {
   readonly hasRsync: boolean;
   /** As `uname -m` says it. */
   readonly processor: string;
+  /** Of its programs. A 32-bit Raspberry Pi OS boots a 64-bit kernel. */
+  readonly wordBits: number;
+  /** Whether cgroup v2 is mounted without the controller `memory`. */
+  readonly lacksMemoryController: boolean;
   /** The version of systemd; NaN when systemd does not run. */
   readonly systemd: number;
   readonly memoryKib: number;
@@ -69,6 +73,8 @@ if ${kernelHasWireguard}; then echo wireguard=kernel; elif has wireguard-go; the
 for engine in podman docker; do has $engine && echo "engine=$engine"; done
 command -v rsync >/dev/null && echo rsync=yes
 echo "processor=$(uname -m)"
+echo "bits=$(getconf LONG_BIT)"
+[ ! -e /sys/fs/cgroup/cgroup.controllers ] || grep -qw memory /sys/fs/cgroup/cgroup.controllers || echo memory-controller=no
 [ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | sed -n '1s/^systemd //p')"
 echo "memory=$(sed -n 's/^MemTotal: *//p' /proc/meminfo)"
 echo "data=$(free_kib $data)"
@@ -103,6 +109,8 @@ export async function gatherFacts(logins: Logins, host: Host): Promise<HostFacts
     containerEngine: text("engine"),
     hasRsync: text("rsync") === "yes",
     processor: text("processor"),
+    wordBits: number("bits"),
+    lacksMemoryController: text("memory-controller") === "no",
     systemd: number("systemd"),
     memoryKib: number("memory"),
     dataFreeKib: number("data"),

@@ -14,6 +14,8 @@ const fit: HostFacts = {
   containerEngine: "podman",
   hasRsync: true,
   processor: "x86_64",
+  wordBits: 64,
+  lacksMemoryController: false,
   systemd: 252,
   memoryKib: 980_000,
   dataFreeKib: 9e6,
@@ -35,6 +37,8 @@ it.each<[Partial<HostFacts>, string]>([
   [{ missing: "tar" }, "distribution no"],
   [{ processor: "aarch64" }, "architecture no"],
   [{ processor: "armv7l" }, "architecture no"],
+  [{ wordBits: 32 }, "architecture no"],
+  [{ lacksMemoryController: true }, "memory warning"],
   [{ systemd: Number.NaN }, "systemd no"],
   [{ systemd: 239 }, "systemd no"],
   [{ hasNftables: false }, "nftables warning"],
@@ -72,4 +76,12 @@ it.each<[Partial<HostFacts>, string]>([
   );
   const found = checks.find(({ check }) => check === "wireguard");
   expect(`${found?.verdict}: ${found?.detail}`).toBe(expected);
+});
+
+it.each([
+  ["x64", "no"],
+  [null, "ok"],
+])("from a Mac, a host that would get the bundle for %s is judged: %s", (arch, verdict) => {
+  const checks = checkHostFacts(fit, { arch, platform: "darwin", installations: [], otherHosts: [] });
+  expect(checks.find(({ check }) => check === "architecture")?.verdict).toBe(verdict);
 });

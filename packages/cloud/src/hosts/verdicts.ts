@@ -10,6 +10,8 @@ import { uninstaller } from "./scripts.ts";
 export interface Expected {
   /** The CPU architecture of the bundle that the host would get, as in `process.arch`. Null when the host has its own `bundle`. */
   readonly arch: string | null;
+  /** This computer's, as in `process.platform`. Default: Linux, where alone a bundle can be made. */
+  readonly platform?: string;
   /** The installations of this cluster. */
   readonly installations: readonly Installation[];
   /** The names of the rest of the inventory. */
@@ -47,12 +49,14 @@ function distribution({ system, libc, missing }: HostFacts): PreflightCheck {
 
 const architectures: Readonly<Record<string, string>> = { x86_64: "x64", aarch64: "arm64" };
 
-function architecture({ processor, hasBundle }: HostFacts, { arch }: Expected): PreflightCheck {
+function architecture({ processor, wordBits, hasBundle }: HostFacts, { arch, platform = "linux" }: Expected): PreflightCheck {
   const check = "architecture";
   const own = architectures[processor];
   if (own === undefined) return refused(check, processor, "Aether runs on x86_64 and aarch64");
-  if (arch === null || arch === own || hasBundle) return passed(check, processor);
+  if (wordBits === 32) return refused(check, `${processor}, with a 32-bit system`, "install the 64-bit edition of the system");
+  if (arch === null || (arch === own && platform === "linux") || hasBundle) return passed(check, processor);
   const hint = "run `aether cloud bundle FILE` on such a machine, copy the file here, and name it as this host's `bundle`";
+  if (platform !== "linux") return refused(check, `${processor}, and this computer (${platform}) can make no bundle`, hint);
   return refused(check, `${processor}, and this computer's bundle is for ${arch}`, hint);
 }
 
@@ -98,7 +102,13 @@ function rsync({ hasRsync }: HostFacts): PreflightCheck {
 }
 
 /** The limits are below the sizes that the hint names, because the kernel reserves part of a machine's nominal memory. */
-function memory({ memoryKib }: HostFacts): PreflightCheck {
+function memory({ memoryKib, lacksMemoryController }: HostFacts): PreflightCheck {
+  if (lacksMemoryController && memoryKib >= 400 * mib)
+    return warned(
+      "memory",
+      `${sizeText(memoryKib)}, and no limit can be enforced: the cgroup controller memory is off`,
+      "add cgroup_enable=memory to the kernel's command line (on a Raspberry Pi: /boot/firmware/cmdline.txt), and reboot",
+    );
   if (memoryKib >= 0.85 * gib) return passed("memory", sizeText(memoryKib));
   return (memoryKib >= 400 * mib ? warned : refused)(
     "memory",

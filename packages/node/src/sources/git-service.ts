@@ -61,7 +61,7 @@ export class GitService {
         report: ({ id, row: { spec } }, status, signal) =>
           spec.forge === undefined
             ? Promise.resolve({ isDone: true, fault: "" })
-            : reportStatus({ forge: spec.forge, ca: spec.ca }, status, `aether/${cluster.name}/${id}`, {
+            : reportStatus({ forge: spec.forge, ca: spec.ca, ref: spec.ref }, status, `aether/${cluster.name}/${id}`, {
                 lookUp: this.lookUp,
                 signal,
               }),

@@ -27,7 +27,9 @@ export const gatherRke2: Gatherer = async ({ rke2, templates_dir: templates }, c
     return text === null ? null : plainLines(text);
   };
   const config = { ...parseTemplate(await template("rke2-config.yaml.tmpl"), context), ...rke2.config };
-  const sets = rke2.image_mode === "all-in-one" ? [""] : ["core", ...variants].map((variant) => `-${variant}`);
+  const ingressSets = listIngressImages(version, config, context);
+  const chosenSets = rke2.image_mode === "all-in-one" ? [""] : ["core", ...variants].map((variant) => `-${variant}`);
+  const sets = [...new Set([...chosenSets, ...ingressSets.map((name) => `-${name}`)])];
   requireNetworkImages(config, rke2.image_mode === "all-in-one" ? ["canal"] : variants);
   const download = (name: string): Promise<string> =>
     downloadListed(context, `${withoutSlash(rke2.source)}/${encodeURIComponent(version)}`, name, `sha256sum-${architecture}.txt`);
@@ -66,10 +68,28 @@ function parseTemplate(template: string | null, context: GatherContext): Rke2Con
   return config;
 }
 
+/**
+ * The ingress controllers whose images are in an archive of their own. The core has ingress-nginx before 1.36, and Traefik from then on
+ * (scripts/build-images in rancher/rke2). A cluster that is upgraded keeps the controller that it has.
+ */
+function listIngressImages(version: string, config: Rke2Config, context: GatherContext): readonly string[] {
+  const hasTraefik = Number(/^v1\.(\d+)/.exec(version)?.[1]) >= 36;
+  const named = config["ingress-controller"];
+  if (named === undefined && hasTraefik)
+    context.warn(
+      "from 1.36 on RKE2's images have Traefik, and an upgraded cluster keeps ingress-nginx, which then finds no image; " +
+        "write ingress-controller: ingress-nginx, or traefik, into rke2.config",
+    );
+  const apart = hasTraefik ? "ingress-nginx" : "traefik";
+  return listNames(named ?? []).includes(apart) ? [apart] : [];
+}
+
+const listNames = (value: string | readonly string[]): readonly string[] =>
+  [value].flat().flatMap((names) => names.split(",").map((name) => name.trim()));
+
 /** Without its images a network plugin never starts, and that would show only on the host. */
 function requireNetworkImages(config: Rke2Config, bundled: readonly string[]): void {
-  const plugins = [config["cni"] ?? "canal"].flat().flatMap((names) => names.split(","));
-  const missing = plugins.map((name) => name.trim()).find((name) => name !== "none" && !bundled.includes(name));
+  const missing = listNames(config["cni"] ?? "canal").find((name) => name !== "none" && !bundled.includes(name));
   if (missing !== undefined)
     throw usage(
       `RKE2 is configured for the network plugin ${missing}, whose images are not in the role`,

@@ -73,6 +73,29 @@ it("RKE2 comes with its variants' images and the template's keys, but not its to
   await expect(makeGatherBench().gather("rke2", spec("canal"))).rejects.toThrow("has the digest");
 });
 
+it.each([
+  ["v1.35.3", "ingress-controller: traefik", ["traefik"], 0],
+  ["v1.35.3", "ingress-controller: ingress-nginx", [], 0],
+  ["v1.36.3", "ingress-controller: [ingress-nginx, traefik]", ["ingress-nginx"], 0],
+  ["v1.36.3", "nonroot-devices: true", [], 1],
+])("RKE2 %s with %s gets the further images %j, and %i warnings", async (version, config, expected, warnings) => {
+  const units = { "lib/systemd/system/rke2-server.service": "", "lib/systemd/system/rke2-agent.service": "" };
+  const release: Files = { [`rke2.linux-${architecture}.tar.gz`]: packTarball({ "./bin/rke2": "program", ...units }) };
+  for (const set of ["", "-traefik", "-ingress-nginx"]) release[`rke2-images${set}.linux-${architecture}.tar.zst`] = "images";
+  release[`sha256sum-${architecture}.txt`] = listChecksums(release);
+  const server = await serveFiles(
+    Object.fromEntries(Object.entries(release).map(([name, bytes]) => [`${version}%2Brke2r1/${name}`, bytes])),
+  );
+  onTestFinished(server.close);
+  const bench = makeGatherBench();
+  const { files } = await bench.gather(
+    "rke2",
+    `rke2: {version: ${version}+rke2r1, source: "${server.url}", config: {${config}}}`,
+  );
+  expect(Object.keys(files).flatMap((name) => /rke2-images-([\w-]+)/.exec(name)?.[1] ?? [])).toEqual(expected);
+  expect(bench.warnings).toHaveLength(warnings);
+});
+
 it("images are found in values, in subcharts with their parent's overrides, and in templates", async () => {
   const database = {
     "db/Chart.yaml": "name: db",

@@ -11,6 +11,7 @@ import { provider } from "../../base/provider/provider-call.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { bundleHeadBytes, checkProcessors, readBundleProcessor } from "./bundle-processor.ts";
 import { plannedMachines } from "./cloud-plan.ts";
 import { cloudProvider, cloudSeams } from "../../base/provider/cloud-provider.ts";
 
@@ -32,14 +33,17 @@ export async function checkCloud(
   shell: Shell,
   count: number,
 ): Promise<readonly Checked[]> {
-  const parts = await Promise.all([
+  const [clock, account, { head, ...bundle }, ...others] = await Promise.all([
     checkClock(settings.provider, settings.region, shell),
     checkAccount(plan, settings, shell, count),
     checkBundle(settings, shell),
     checkSecrets(plan, shell),
     checkUserData(plan, settings),
   ]);
-  return [...parts.flat(), checkNodeCredentials(settings)].map((check) => ({
+  const ofSizes = settings.bundleUrl === null ? [] : account.flatMap(({ processors = [] }) => processors);
+  const processor = checkProcessors(head && readBundleProcessor(head), ofSizes);
+  const checks = [clock, ...account, bundle, ...processor, ...others.flat(), checkNodeCredentials(settings)];
+  return checks.map(({ processors: _compared, ...check }) => ({
     ...check,
     hint: check.hint ?? (check.ok ? "" : hintFor(check.check, settings)),
     verdict: verdictOf(check),
@@ -110,8 +114,11 @@ async function checkClock(name: CloudName, region: string, shell: Shell): Promis
 
 const bundleHint = "[cloud] bundle_url or AETHER_BUNDLE_URL: `aether cloud bundle FILE` makes one";
 
-/** Whether the bundle, the archive from which machines install Aether, can be fetched. Only its first byte is asked for. */
-async function checkBundle({ bundleUrl, image }: CloudSettings, shell: Shell): Promise<PreflightCheck> {
+/** Whether the bundle, the archive from which machines install Aether, can be fetched. Only its `head` is asked for. */
+async function checkBundle(
+  { bundleUrl, image }: CloudSettings,
+  shell: Shell,
+): Promise<PreflightCheck & { readonly head?: Uint8Array }> {
   const check = "the bundle";
   if (bundleUrl === null)
     return image === null
@@ -122,7 +129,7 @@ async function checkBundle({ bundleUrl, image }: CloudSettings, shell: Shell): P
   url.hash = "";
   try {
     const { transport } = cloudSeams(shell);
-    const request = { method: "GET", url, headers: { range: "bytes=0-0" }, body: null } as const;
+    const request = { method: "GET", url, headers: { range: `bytes=0-${bundleHeadBytes - 1}` }, body: null } as const;
     const outcome = await transport.send(request, AbortSignal.timeout(askMs));
     if (outcome.kind === "unanswered") return refused(check, `${url.host}: ${outcome.message}`, "machines must reach it too");
     // The answer was too large to read: the server has ignored the range and sent the file.
@@ -131,7 +138,7 @@ async function checkBundle({ bundleUrl, image }: CloudSettings, shell: Shell): P
     // An empty file has no first byte: 416, or 200 with nothing.
     if (status === 416 || (status < 300 && body.length === 0))
       return refused(check, `${url.href} is empty`, "put the file there that `aether cloud bundle` made");
-    if (status < 400) return passed(check, `${url.host} has it; the machines compare its digest`);
+    if (status < 400) return { ...passed(check, `${url.host} has it; the machines compare its digest`), head: body };
     return refused(check, `${url.host} answers ${status}`, "put it there, readable without a login");
   } catch (error) {
     // A timeout is only a warning: the bundle may be at an address that only the machines can reach.

@@ -14,7 +14,7 @@ export const rke2AgentKeys: ReadonlySet<string> = new Set([
     lb-server-port protect-kernel-defaults default-runtime snapshotter private-registry disable-default-registry-endpoint node-ip
     node-external-ip resolv-conf kubelet-arg kube-proxy-arg control-plane-resource-requests control-plane-resource-limits
     control-plane-probe-configuration pause-image runtime-image cloud-provider-name cloud-provider-config profile audit-policy-file
-    pod-security-admission-config-file kubelet-path`),
+    pod-security-admission-config-file kubelet-path nonroot-devices`),
   ...staticPods.flatMap((pod) => [`${pod}-extra-mount`, `${pod}-extra-env`, `${pod}-image`]),
 ]);
 
@@ -28,7 +28,7 @@ export const rke2ServerKeys: ReadonlySet<string> = new Set([
     etcd-s3 etcd-s3-endpoint etcd-s3-endpoint-ca etcd-s3-skip-ssl-verify etcd-s3-bucket etcd-s3-region etcd-s3-folder etcd-s3-insecure
     etcd-s3-timeout kube-apiserver-arg etcd-arg kube-controller-manager-arg kube-scheduler-arg kube-cloud-controller-manager-arg disable
     disable-scheduler disable-cloud-controller disable-kube-proxy enable-servicelb secrets-encryption-provider embedded-registry
-    enable-pprof system-default-registry`),
+    enable-pprof system-default-registry ingress-controller disable-etcd etcd-s3-config-secret`),
 ]);
 
 const reserved = (keys: string, why: string) => words(keys).map((key) => [key, why] as const);

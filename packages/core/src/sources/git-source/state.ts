@@ -192,6 +192,8 @@ const gatedCommit = ({ blocked }: GitSourceRow): Commit | undefined => (blocked?
 const withStatuses = (row: GitSourceRow, added: readonly DueStatus[]): GitSourceRow =>
   row.spec.forge === undefined ? row : { ...row, statuses: [...row.statuses, ...added].slice(-statusesMax) };
 
+export const awaitsApprovalText = "Waits for approval; see aether git status";
+
 function withBlocked(row: GitSourceRow, blocked: BlockedCommit): GitSourceRow {
   const { commit, gate } = blocked;
   if (row.blocked?.commit.id === commit.id && (row.blocked.gate === null) === (gate === null))
@@ -199,7 +201,7 @@ function withBlocked(row: GitSourceRow, blocked: BlockedCommit): GitSourceRow {
   const status: DueStatus =
     gate === null
       ? { commit: commit.id, state: "failure", description: "Refused, nothing was changed; see aether git status" }
-      : { commit: commit.id, state: "pending", description: "Waits for approval; see aether git status" };
+      : { commit: commit.id, state: "pending", description: awaitsApprovalText };
   return withStatuses({ ...row, blocked }, [...superseded(gatedCommit(row), commit), status]);
 }
 

@@ -1,3 +1,4 @@
+import { awaitsApprovalText } from "@aether/core/internal/sources/git-source/state";
 import { serveGit } from "@aether/store/internal/git/testing/git-server";
 import { afterAll, expect, it } from "vitest";
 import { reportStatus, statusUrl } from "./forge.ts";
@@ -32,6 +33,21 @@ it.each([
   for (const state of ["pending", "pending", "success", "failure", "superseded"] as const)
     expect(await report(type, state)).toEqual({ isDone: true, fault: "" });
   expect([fake.statesOf(type).join(" "), fake.received.at(-1)?.context]).toEqual([expected, "aether/home/fleet"]);
+});
+
+it.each([
+  ["main", "main"],
+  ["HEAD", undefined],
+])("GitLab shows that a commit of %s no longer waits for approval, in the pipeline of %s", async (ref, expected) => {
+  const source = { forge: { type: "gitlab", url: `${server.url}ops/fleet`, token: "" }, ca: server.ca, ref } as const;
+  const call = { lookUp: () => Promise.resolve("planted-token"), signal: new AbortController().signal };
+  for (const description of [awaitsApprovalText, "Applied"])
+    await reportStatus(source, { commit: ref, state: "pending", description }, "aether/home/fleet", call);
+  expect([fake.statesOf(ref), fake.descriptions.get(ref), fake.refs.get(ref)]).toEqual([
+    ["pending", "running"],
+    "Applied",
+    expected,
+  ]);
 });
 
 it("a refused token is tried again, and no fault repeats it", async () => {

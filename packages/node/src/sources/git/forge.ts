@@ -6,7 +6,7 @@
 import { exchange } from "@aether/cloud/internal/http/outbound";
 import type { StatusState } from "@aether/core/internal/sources/git-source/events";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
-import type { DueStatus } from "@aether/core/internal/sources/git-source/state";
+import { awaitsApprovalText, type DueStatus } from "@aether/core/internal/sources/git-source/state";
 import { version } from "../../base/process/version.ts";
 
 type Forge = NonNullable<SourceSpec["forge"]>;
@@ -38,9 +38,22 @@ export function statusUrl({ type, url }: Pick<Forge, "type" | "url">, commit: st
 const githubApi = (origin: string, host: string): string =>
   host === "github.com" || host.endsWith(".ghe.com") ? `https://api.${host}` : `${origin}/api/v3`;
 
+/**
+ * GitLab drops the description of a state that the status has already, so the wait for approval needs a state of its own. Without `ref` the
+ * status joins the commit's newest pipeline, which may be another branch's (create_commit_status_service.rb in gitlabhq/gitlabhq).
+ */
+function gitlabFields(name: string, description: string, ref = "HEAD") {
+  const isNamed = !/^(?:HEAD|[0-9a-f]{40})$/.test(ref);
+  return {
+    name,
+    ...(description === awaitsApprovalText && { state: "pending" }),
+    ...(isNamed && { ref: ref.replace(/^refs\/(?:heads|tags)\//, "") }),
+  };
+}
+
 /** Never rejects. `context` names the status on the commit; a later one of that name replaces it. */
 export async function reportStatus(
-  { forge, ca }: { readonly forge: Forge; readonly ca?: string | undefined },
+  { forge, ca, ref }: { readonly forge: Forge; readonly ca?: string | undefined; readonly ref?: string },
   { commit, state, description }: DueStatus,
   context: string,
   { lookUp, signal }: { readonly lookUp: (reference: string) => Promise<string>; readonly signal: AbortSignal },
@@ -55,7 +68,7 @@ export async function reportStatus(
   const body = JSON.stringify({
     state: states[forge.type][state],
     description,
-    [forge.type === "gitlab" ? "name" : "context"]: context,
+    ...(forge.type === "gitlab" ? gitlabFields(context, description, ref) : { context }),
   });
   try {
     const request = { method: "POST", headers, body, ca, signal, withinMs: 15_000, bytesMax: 2 ** 20 };

@@ -10,6 +10,7 @@ import { runChecked } from "../launcher/host.ts";
 import { observeUnit } from "../launcher/observe-unit.ts";
 import { inNameOrder, planEach, planText, readSettings, withHeader } from "../launcher/steps.ts";
 import { refuseLockout, withTrialFile } from "./lockout.ts";
+import { moveSocket, needsSocketRestart, restartSocket } from "./ssh-socket.ts";
 import { anyUser, askSshd, valuesOf, type ComingFiles } from "./sshd.ts";
 import { hasSystemd } from "./units.ts";
 
@@ -37,11 +38,14 @@ export const planSsh: Planner = async (component, host) => {
   const writes = await planEach(ordered, ([path, content]) => planText(host, path, content));
   if (writes.length === 0) return planEffect(host, text);
   const apply = async (change: HostChange): Promise<void> => {
-    await guard(host, text, files);
+    const { had, has } = await guard(host, text, files);
+    const movesSocket = hasSystemd(host) && (await needsSocketRestart(host, had, has));
     const isRunning = hasSystemd(host) && (await observeUnit(host, "ssh.service")).isRunning;
-    if (isRunning) await change.undo(["systemctl", "reload-or-restart", "ssh.service"]);
+    if (movesSocket) await change.undo(restartSocket);
+    else if (isRunning) await change.undo(["systemctl", "reload-or-restart", "ssh.service"]);
     for (const write of writes) await write.apply(change);
-    if (isRunning) await reload(host);
+    if (movesSocket) await moveSocket(host, has);
+    else if (isRunning) await reload(host);
     else change.note("systemd runs no sshd now: the settings hold from its next start");
   };
   return [{ text: writes.map((write) => write.text).join("; "), apply }];
@@ -65,7 +69,8 @@ function render({ users, drop_ins: dropIns }: SshSettings, hostKeyFiles: readonl
 const splitBlocks = (text: string): readonly string[] =>
   `\n${text}`.split(/\n(?=[ \t]*match[\s=])/i).map((block) => block.trim());
 
-async function guard(host: LauncherHost, text: string, keys: ComingFiles): Promise<void> {
+/** Resolves with the addresses at which sshd listens, before and after. */
+async function guard(host: LauncherHost, text: string, keys: ComingFiles) {
   await makeRunFolder(host);
   const trial = await withTrialFile(host, configurationPath, text, 0o644);
   const before = await askSshd(host, anyUser);
@@ -79,6 +84,7 @@ async function guard(host: LauncherHost, text: string, keys: ComingFiles): Promi
     throw new LauncherFault("component", `sshd would no longer listen on ${had.join(" or ")}`, hint);
   }
   await refuseLockout(host, trial, keys);
+  return { had, has };
 }
 
 /** `sshd -T` needs it, and systemd removes it when sshd stops. */

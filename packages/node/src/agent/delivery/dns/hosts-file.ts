@@ -1,6 +1,6 @@
 /** Short names of services stand in a task's own /etc/hosts, so they need no port 53 and resolve while the agent is down. */
 import { join } from "node:path";
-import { withResolver } from "../../workloads/runtime/resolver-mounts.ts";
+import { explainUserNamespaces, withResolver } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
@@ -28,8 +28,9 @@ export function writeHostsFile({ folder, hosts = {} }: Pick<Task, "folder" | "ho
 }
 
 /** Why a process of this agent cannot have the file as its /etc/hosts, or null. */
-export function lackOfHostsMount(path: string): Promise<string | null> {
+export async function lackOfHostsMount(path: string): Promise<string | null> {
   const resolver = { address: "", nameservers: [], files: { [etcHosts]: path } };
   const [program = "", ...words] = withResolver({ resolver }, ["/bin/sh", "-c", `[ "$0" -ef ${etcHosts} ]`, path]);
-  return failureMessage(runTool(program, words, { timeout: 20_000 }));
+  const fault = await failureMessage(runTool(program, words, { timeout: 20_000 }));
+  return fault === null ? null : `${fault}${explainUserNamespaces()}`;
 }

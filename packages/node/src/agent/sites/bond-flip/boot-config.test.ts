@@ -6,7 +6,7 @@ import { planBootConfig, writeConfigFile } from "./boot-config.ts";
 
 const forth = { bond: "bond0", from: "active-backup", to: "balance-rr", ports: ["eth1", "eth2"], primary: null } as const;
 const back = { ...forth, from: "balance-rr", to: "active-backup", primary: "eth1" } as const;
-const netdev = "[NetDev]\nName=bond0\nKind=bond\n\n[Bond]\nMode=active-backup\n";
+const netdev = "[NetDev]\nName=bond0\nKind=bond\n\n[Bond]\nMIIMonitorSec=1s\nMode=active-backup\n";
 
 /** `prefix` begins the paths of the units. */
 function hostWith(prefix: string, more: Readonly<Record<string, string>> = {}): string {
@@ -68,6 +68,17 @@ describe("the files of a flip", () => {
     expect(statSync(join(root, path)).mode & 0o777).toBe(0o600);
     await writeConfigFile(join(root, path), null);
     expect(existsSync(join(root, path))).toBe(false);
+  });
+
+  it.each([
+    [networkd, "MIIMonitorSec=100ms\n"],
+    [netplan, "        mii-monitor-interval: 100\n"],
+  ])("turn link monitoring on where the host's files have none, and keep it at the next flip: %s", async (prefix, line) => {
+    const root = hostWith(prefix, {
+      [`${prefix}bond0.netdev`]: netdev.replace(/MII.*\n/, "").replace("active-backup", "802.3ad"),
+    });
+    expect(Object.values(await flip(root, { ...forth, from: "802.3ad" })).join()).toContain(line);
+    expect(Object.values(await flip(root, back)).join()).toContain(line);
   });
 
   it("are refused with a setting that keeps the kernel from making the bond in the new mode", async () => {

@@ -19,6 +19,8 @@ type Planned = readonly [path: string, text: string];
 /** A file of one name hides those in later folders. */
 const unitFolders = ["etc", "run", "usr/local/lib", "usr/lib"].map((top) => `${top}/systemd/network`);
 const dropIn = "zz-aether-flip.conf";
+/** The kernel's own interval for 802.3ad. */
+const monitorMs = 100;
 const heading = "# Written by `aether site bond flip`. It overrides the other files of this bond.\n";
 
 /** Reads only. Throws, with the name of the cause, if a flip could not make the next boot come up in the new mode. */
@@ -38,11 +40,24 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
   const unfit = unfitKeysOf(to).find((key) => !["", "0"].includes(valueOf(netdev.text, "Bond", key) ?? ""));
   if (unfit !== undefined)
     throw new Error(`${netdev.name} sets ${unfit}, so no boot could make ${bond} in the mode ${to}; remove that setting`);
+  const ownDropIn = dropInOf(root, netdev.name);
+  const addsMonitor = needsMonitor(netdev.text, ownYaml || ((await readIfThere(ownDropIn)) ?? ""));
   const ofMode: Planned =
-    manager === "netplan" ? await netplanFile(yaml, wanted) : [dropInOf(root, netdev.name), `[Bond]\nMode=${to}\n`];
+    manager === "netplan"
+      ? await netplanFile(yaml, wanted, addsMonitor)
+      : [ownDropIn, `[Bond]\nMode=${to}\n${addsMonitor ? `MIIMonitorSec=${monitorMs}ms\n` : ""}`];
   const planned = [...(await portFiles(root, wanted)), ofMode];
   const files = planned.map(async ([path, text]) => ({ path, before: await readIfThere(path), after: `${heading}${text}` }));
   return { manager, files: await Promise.all(files) };
+}
+
+/**
+ * The kernel monitors links by itself only in 802.3ad, so in another mode a bond whose files name no interval would not fail over after the
+ * next boot. `own` is the file of an earlier flip: an interval in it is not the host's, and must be written again.
+ */
+function needsMonitor(netdev: string, own: string): boolean {
+  const isOn = (key: string): boolean => Number.parseFloat(valueOf(netdev, "Bond", key) ?? "") > 0;
+  return /MIIMonitorSec|mii-monitor-interval/.test(own) || !(isOn("MIIMonitorSec") || isOn("ARPIntervalSec"));
 }
 
 /** systemd-networkd passes these on in any mode. The kernel then refuses to make the bond at all (`unsuppmodes` in bond_options.c). */
@@ -61,10 +76,11 @@ export async function writeConfigFile(path: string, text: string | null): Promis
   await syncFolder(dirname(dirname(path)));
 }
 
-async function netplanFile(path: string, { bond, to }: Wanted): Promise<Planned> {
+async function netplanFile(path: string, { bond, to }: Wanted, addsMonitor: boolean): Promise<Planned> {
   const later = (await listFolder(dirname(path))).find((name) => /^(?!zz-aether-).*\.yaml$/.test(name) && name > basename(path));
   if (later !== undefined) throw new Error(`netplan's file ${later} would override the new mode; give it an earlier name`);
-  return [path, `network:\n  version: 2\n  bonds:\n    "${bond}":\n      parameters:\n        mode: "${to}"\n`];
+  const monitor = addsMonitor ? `        mii-monitor-interval: ${monitorMs}\n` : "";
+  return [path, `network:\n  version: 2\n  bonds:\n    "${bond}":\n      parameters:\n        mode: "${to}"\n${monitor}`];
 }
 
 /**

@@ -27,7 +27,7 @@ if ! follows_no_link; then
   echo 'a copy at rest needs Linux 5.10 and util-linux 2.38 on its node, or Linux 5.14 and perl; start the workload, and copy then' >&2; exit 1
 fi
 cd /tmp
-user=\${3:-$(stat -c '--reuid=%u --regid=%g --clear-groups' .)}
+user=\${3:-$(stat --format='--reuid=%u --regid=%g --clear-groups' .)}
 capabilities=-all,+dac_override,+fowner$4
 shift 4
 exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=$capabilities "$@"`;

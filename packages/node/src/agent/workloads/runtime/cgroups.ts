@@ -81,6 +81,8 @@ export const lackOfUnified = (): string | null =>
     ? null
     : "containers need cgroup v2, and this node has cgroup v1 or both; boot it with systemd.unified_cgroup_hierarchy=1";
 
+export const lacksMemoryController = (): boolean => !/\bmemory\b/.test(textIn(join(cgroupMount, "cgroup.controllers")));
+
 export const canMakeUnified = (): boolean => succeeds(() => accessSync(join(unifiedMount(), "cgroup.procs"), constants.W_OK));
 
 /** The cgroup of version 2 among a task's, as nftables names it. */

@@ -36,6 +36,13 @@ export function withResolver({ resolver }: Pick<Task, "resolver">, command: read
   ];
 }
 
+/** For the end of a failed mount's message. Since 24.04 Ubuntu lets only root mount in a user namespace. */
+export function explainUserNamespaces(isRoot = process.getuid?.() === 0, procFolder = "/proc"): string {
+  const isRestricted = textIn(`${procFolder}/sys/kernel/apparmor_restrict_unprivileged_userns`).trim() === "1";
+  if (isRoot || !isRestricted) return "";
+  return "; AppArmor forbids user namespaces: run the agent as root, or sysctl kernel.apparmor_restrict_unprivileged_userns=0";
+}
+
 /** When a file is replaced on the node, as by a DHCP client, Linux drops what other mount namespaces have mounted over it. */
 export async function remount(
   task: Pick<Task, "resolver" | "account"> & Partial<Pick<Task, "folder">>,

@@ -27,6 +27,7 @@ export class FakeForge {
   readonly received: { readonly commit: string; readonly state: string; readonly context: string }[] = [];
   /** The newest of each commit. */
   readonly descriptions = new Map<string, string>();
+  readonly refs = new Map<string, string | undefined>();
   isDown = false;
   readonly #token: string;
 
@@ -58,6 +59,7 @@ export class FakeForge {
       return [400, "Cannot transition status via :run from :running"];
     this.received.push({ commit, state, context: body[forge.key] ?? "default" });
     this.descriptions.set(commit, description);
+    this.refs.set(commit, body["ref"]);
     return [201, ""];
   }
 }

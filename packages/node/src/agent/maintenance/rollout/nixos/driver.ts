@@ -24,7 +24,7 @@ import {
   requireBootSpec,
   trialMsMax,
 } from "./trial-entry.ts";
-import { requireKillMode, requireSoftdog } from "./way-back.ts";
+import { requireKillMode, requireSoftdog, requireSwitchable } from "./way-back.ts";
 
 type Order = OrderFor<"nixos">;
 
@@ -85,6 +85,7 @@ class NixosDriver implements SystemDriver<"nixos"> {
     }
     if (!order.allowOlder) await requireNotOlder(staged.path, confirmed.path);
     const spec = activation === "reboot" ? await requireBootSpec(staged.path) : null;
+    if (spec === null) await requireSwitchable(await this.#runningPath(), staged.path);
     // A switch may stop the agent's unit, which must not kill the workloads and the timer that goes back.
     if (spec === null) await requireKillMode(this.#host, staged.path);
     // A kept system has booted here, and may be from before the first rollout.

@@ -2,7 +2,7 @@ import { gzipSync, zstdCompressSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { FakeRoot } from "../../../../host/hardware/testing/fake-root.ts";
 import type { DriverHost } from "../driver.ts";
-import { requireKillMode, requireSoftdog } from "./way-back.ts";
+import { requireKillMode, requireSoftdog, requireSwitchable } from "./way-back.ts";
 
 const archive = (...names: string[]): Buffer =>
   Buffer.from(`${[...names, "TRAILER!!!"].map((name) => `070701${"0".repeat(104)}${name}\0`).join("")}\0\0\0`);
@@ -34,4 +34,15 @@ it.each([
   host.put("new/etc/systemd/system", units);
   const refusal = await requireKillMode({ root: host.root } as DriverHost, host.at("new")).catch((error: Error) => error.message);
   expect(refusal).toEqual(why && expect.stringContaining(why));
+});
+
+it.each([
+  ['{"dbus-implementation":"broker"}', 'dbus-implementation without a reboot; roll this system out with activation = "reboot"'],
+  ['{"dbus-implementation":"dbus","new":"1"}', undefined],
+  ["{}", undefined],
+])("a switch to a system with the inhibitors %s", async (inhibitors, refusal) => {
+  const host = new FakeRoot();
+  host.put("", { "old/switch-inhibitors": '{"dbus-implementation":"dbus"}', "new/switch-inhibitors": inhibitors });
+  const fault = await requireSwitchable(host.at("old"), host.at("new")).catch((error: Error) => error.message);
+  expect(fault).toEqual(refusal === undefined ? undefined : expect.stringContaining(refusal));
 });

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { DriverHost } from "../driver.ts";
 import { programOf, runShort } from "./programs.ts";
 
@@ -31,6 +32,19 @@ async function readKillMode(unit: string): Promise<string | null> {
   const texts = await Promise.all([unit, ...dropIns.map((name) => join(`${unit}.d`, name))].map((file) => readIfThere(file)));
   if (texts.every((text) => text === null)) return null;
   return [...texts.join("\n").matchAll(/^[ \t]*KillMode[ \t]*=[ \t]*(\S*)/gm)].at(-1)?.[1] || "control-group";
+}
+
+/** NixOS refuses a switch between systems whose switch inhibitors differ, such as the kind of D-Bus (nixos/modules/system/activation). */
+export async function requireSwitchable(running: string, next: string): Promise<void> {
+  const read = async (system: string) => parseJson((await readIfThere(join(system, "switch-inhibitors"))) ?? "");
+  const before = await read(running);
+  const after = await read(next);
+  if (!isRecord(before) || !isRecord(after)) return;
+  const changed = Object.keys(before).filter((name) => name in after && before[name] !== after[name]);
+  if (changed.length > 0)
+    throw new Error(
+      `NixOS cannot change ${changed.join(", ")} without a reboot; roll this system out with activation = "reboot"`,
+    );
 }
 
 /** Until systemd runs, only softdog ends a boot that hangs. */

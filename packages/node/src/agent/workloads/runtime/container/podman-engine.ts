@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
-import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Limits } from "../cgroups.ts";
+import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Confinement, type Limits } from "../cgroups.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
 import { macAddress } from "../mac-address.ts";
 import { isAlive, processOf } from "../processes.ts";
@@ -34,7 +34,7 @@ export class PodmanEngine implements Engine {
   readonly #dataDir: string;
   readonly #launcher: Launcher;
   readonly #networks = new Networks();
-  #canLimit: boolean | undefined;
+  #unenforced: Confinement["unenforced"] | undefined;
   #trial: Promise<string | null> | undefined;
 
   constructor(dataDir: string, launcher: Launcher) {
@@ -86,7 +86,7 @@ export class PodmanEngine implements Engine {
   async observe(task: Task, seen: Observation): Promise<Observation> {
     if (seen.state === "absent") return seen;
     if (seen.state === "exited") return { state: "exited", exit: await this.#stopSurvivor(task, seen.exit) };
-    const unenforced = this.#hasLimits() ? [] : (["cpu", "memory"] as const);
+    const unenforced = this.#hasLimits() ? this.#listUnenforced() : (["cpu", "memory"] as const);
     return { state: "running", exited: seen.exited.then((exit) => this.#stopSurvivor(task, exit)), unenforced };
   }
 
@@ -138,7 +138,8 @@ export class PodmanEngine implements Engine {
     const runFolder = this.#launcher.runFolder(task);
     await rm(pidFile(task), { force: true });
     const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
-    const all = [...options, ...limitOptions(this.#hasLimits() ? limits : null), ...words];
+    const hasMemoryController = !this.#listUnenforced().includes("memory");
+    const all = [...options, ...limitOptions(this.#hasLimits() ? limits : null, hasMemoryController), ...words];
     if (hasSecrets) {
       // At the start podman writes all variables into the container's bundle folder. So create the container, and move that folder into memory.
       await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
@@ -188,11 +189,14 @@ export class PodmanEngine implements Engine {
     return exit;
   }
 
-  /** Whether the launcher's cgroups can enforce CPU and memory limits. It finds out once, with a cgroup that it removes again. */
-  #hasLimits(): boolean {
-    if (this.#canLimit !== undefined) return this.#canLimit;
+  /** Whether containers get cgroups. They do without the controller `memory`, which a Raspberry Pi's kernel leaves off. */
+  #hasLimits = (): boolean => !this.#listUnenforced().includes("cpu");
+
+  /** The limits that the launcher's cgroups cannot enforce. It finds out once, with a cgroup that it removes again. */
+  #listUnenforced(): Confinement["unenforced"] {
+    if (this.#unenforced !== undefined) return this.#unenforced;
     const { cgroups, unenforced } = confine(this.#dataDir, "limits", trialLimits);
     cgroups.forEach(removeCgroup);
-    return (this.#canLimit = unenforced.length === 0);
+    return (this.#unenforced = unenforced);
   }
 }

@@ -26,15 +26,15 @@ export const pidFile = (task: Pick<Task, "folder">): string => join(runPath(task
 export const commonOptions = ["--replace", "--log-driver=none", "--no-healthcheck", "--http-proxy=false", "--sdnotify=ignore"];
 
 /** `split` puts the container below the task's cgroup, which outlives it and counts its OOM kills. podman itself is outside the limits. */
-export function limitOptions(limits: Limits | null): readonly string[] {
+export function limitOptions(limits: Limits | null, hasMemoryController = true): readonly string[] {
   if (limits === null) return ["--cgroups=disabled"];
   const { cpuMillis, memoryBytes } = limits;
   return [
     "--cgroups=split",
     `--pids-limit=${pidsMax}`,
-    "--cgroup-conf=memory.oom.group=1",
+    ...(hasMemoryController ? ["--cgroup-conf=memory.oom.group=1"] : []),
     ...(cpuMillis === 0 ? [] : [`--cpus=${Math.max(10, cpuMillis) / 1_000}`]),
-    ...(memoryBytes === 0 ? [] : [`--memory=${memoryBytes}`, `--memory-swap=${memoryBytes}`]),
+    ...(memoryBytes === 0 || !hasMemoryController ? [] : [`--memory=${memoryBytes}`, `--memory-swap=${memoryBytes}`]),
   ];
 }
 

@@ -6,7 +6,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { textIn } from "../../../../monitoring/telemetry/reading.ts";
-import { lackOfUnified, pidsIn } from "../../cgroups.ts";
+import { lacksMemoryController, lackOfUnified, pidsIn } from "../../cgroups.ts";
 import { lastLogLines, type Launcher } from "../../launcher.ts";
 import { processOf } from "../../processes.ts";
 import type { Inputs, Observation, Task } from "../../runtime.ts";
@@ -27,6 +27,7 @@ import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
 import { createHolder, removeHolder, startHolder } from "./holder.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 
 interface Daemon {
   readonly CgroupDriver: string;
@@ -108,8 +109,11 @@ export class DockerEngine implements Engine {
   }
 
   async observe(task: Task, seen: Observation): Promise<Observation> {
-    if (seen.state === "running") endWholeAtOom(this.#cgroupOf(task));
-    return seen;
+    if (seen.state !== "running") return seen;
+    endWholeAtOom(this.#cgroupOf(task));
+    // Without the controller Docker discards the limit, and only warns.
+    const isUnlimited = limitsOf(task.template).memoryBytes > 0 && lacksMemoryController();
+    return isUnlimited ? { ...seen, unenforced: [...seen.unenforced, "memory"] } : seen;
   }
 
   pidOf = (task: Task): number | null => (this.#cgroupOf(task) === "" ? null : findFirstProcess(this.#cgroupOf(task)));
