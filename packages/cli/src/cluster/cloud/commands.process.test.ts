@@ -330,6 +330,9 @@ describe("cloud check", () => {
     expect(wrong.every(({ hint }) => hint !== "")).toBe(true);
     const names = wrong.map(({ check }) => check);
     for (const check of ["the location", "the bundle", "the secrets"]) expect(names).toContain(check);
+    const sizes = 'region = "fsn1"\ninstance_type = "cx23"\nother_instance_types = ["cax11"]\n';
+    writeFileSync(bad, `${text}${sizes}bundle_url = "http://127.0.0.1:9/a.tgz#sha256=${"0".repeat(64)}"\n`);
+    expect((await there.run("cloud", "check", "--config", bad)).stdout).toContain("the sizes mix x64 and arm64");
   });
 
   it.each<[string, (machines: typeof noMachines) => Vendor]>([

@@ -20,10 +20,10 @@ export async function writeSparse(input: Readable, file: string): Promise<string
 
 /** Punching changes a file's time, and needs the right to write. A file system that has no holes keeps the zeros. */
 const digEach = `for file; do
-  time=$(stat -c %.9Y -- "$file") || exit
+  time=$(stat -c %y -- "$file") || exit
   if [ -w "$file" ]; then fallocate --dig-holes -- "$file" 2>/dev/null
   else chmod u+w -- "$file" && { fallocate --dig-holes -- "$file" 2>/dev/null; chmod u-w -- "$file"; } || exit; fi
-  touch -m -d "@$time" -- "$file" || exit
+  touch -m -d "$time" -- "$file" || exit
 done`;
 
 /** For restic 0.14, which writes the zeros. Programs are left alone: a write would clear their set-id bits and capabilities. */
