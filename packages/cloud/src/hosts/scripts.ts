@@ -145,6 +145,7 @@ echo "$sha" >$new/.sha256
 find $new -type f -exec sync {} +
 has_bundle || mv -T $new /opt/aether
 rm -rf $new
+! command -v restorecon >/dev/null || restorecon -R /opt/aether || true
 sync /opt
 `;
 

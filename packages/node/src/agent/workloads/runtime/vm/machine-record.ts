@@ -22,10 +22,17 @@ const expansionQuery = { type: "static", model: { name: "max" } };
 const probeFreshMs = 5_000;
 const probes = new Map<string, Promise<NodeQemu>>();
 
+/** QEMU 11.1 has deprecated `query-kvm`. Its successor came with 10.2. */
+const askForKvm = (monitor: Monitor): Promise<{ readonly enabled: boolean }> =>
+  monitor.ask<{ readonly enabled: boolean }>("query-kvm").catch(async () => {
+    const { enabled } = await monitor.ask<{ readonly enabled: string }>("query-accelerators");
+    return { enabled: enabled === "kvm" };
+  });
+
 export async function readMachine(monitor: Monitor): Promise<MachineRecord> {
   const [type, { enabled }, expansion, [cpu], drives, migration] = await Promise.all([
     monitor.ask<string>("qom-get", { path: "/machine", property: "type" }),
-    monitor.ask<{ readonly enabled: boolean }>("query-kvm"),
+    askForKvm(monitor),
     monitor.ask<Expansion>("query-cpu-model-expansion", expansionQuery),
     monitor.ask<readonly { readonly "qom-path": string }[]>("query-cpus-fast"),
     listDrives(monitor),

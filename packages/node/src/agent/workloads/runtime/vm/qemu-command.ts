@@ -17,8 +17,10 @@ import {
   uefiOptions,
   virtio,
 } from "./qemu-devices.ts";
+import { findQemu } from "./qemu-program.ts";
 
-export const qemu = "qemu-system-x86_64";
+const program = findQemu();
+export const qemu = program.qemu;
 export const bareOptions = ["-nodefaults", "-no-user-config", "-display", "none"];
 /** The virtio-serial ports for shells in the guest. Each command takes two: see guest-exec.ts. */
 export const shellPorts = Array.from({ length: 16 }, (_, at) => `aether.${at}`);
@@ -40,7 +42,7 @@ export function qemuCommand(task: Task, host: QemuHost): string[] {
   return [
     [qemu, ...bareOptions],
     ["-name", `guest=${escaped(instanceName(task))}`, "-smp", `${cpuCount(task)}`, "-m", memory],
-    isMicro(task) ? ["-machine", "microvm,rtc=on"] : ["-machine", "q35,sata=off", "-device", "pvpanic-pci"],
+    isMicro(task) ? ["-machine", "microvm,rtc=on"] : ["-machine", "q35,sata=off", "-device", program.panicDevice],
     host.hasKvm ? ["-accel", "kvm", "-cpu", "host"] : ["-accel", "tcg,tb-size=64", "-cpu", "max"],
     ["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny"],
     ["-smbios", "type=1,serial=ds=nocloud", "-action", "panic=exit-failure"],
