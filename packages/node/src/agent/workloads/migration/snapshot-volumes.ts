@@ -18,6 +18,7 @@ import { driveOf } from "../runtime/vm/disks.ts";
 import { staysInPlace } from "../runtime/vm/incoming.ts";
 import { NbdClient } from "./nbd.ts";
 import type { FirmwareState, SnapshotVolume } from "./snapshots.ts";
+import { syncPaths } from "../runtime/host-files.ts";
 
 export function listSnapshotVolumes(
   { runtimes }: Pick<VolumeSources, "runtimes">,
@@ -103,5 +104,5 @@ async function writeFirmware(driver: DiskDriver, id: string, name: string, firmw
     await rm(join(path, file), { force: true });
     if (content !== undefined) await writeFile(join(path, file), content, { mode: 0o600, flush: true });
   }
-  await runTool("sync", ["--", path]);
+  await syncPaths([path]);
 }
