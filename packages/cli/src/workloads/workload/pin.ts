@@ -2,12 +2,14 @@
 import { basename } from "node:path";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
 import { level7Keys } from "@aether/core/internal/workloads/spec/level7";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
 import { buildForNodes, expectProcessor, readArchiveSettings } from "../artifact/image-processors.ts";
+import { warnOfStopSignal } from "../artifact/image-signal.ts";
 import { readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -38,8 +40,13 @@ export async function pinnedSpec(
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
   const { pool } = toSpec(file, {}).constraints;
   const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
+  const checkImage = async (name: string, read: () => Promise<ImageSettings>): Promise<void> => {
+    let settings: Promise<ImageSettings> | undefined;
+    await expectProcessor(name, file, processors, () => (settings ??= read()));
+    await warnOfStopSignal(name, file, () => (settings ??= read()), shell);
+  };
   const pinArchive = async (path: string, name: string) => {
-    await expectProcessor(name, file, processors, () => readArchiveSettings(path));
+    await checkImage(name, () => readArchiveSettings(path));
     return withUploadFile(path, pinFile, asCommit);
   };
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
@@ -58,7 +65,7 @@ export async function pinnedSpec(
       const reference = await pinWorkloadImage(text, file.tenant ?? tenant, connection.api, shell);
       // A name with a digest needs no answer from the registry.
       if (!text.includes("@") || file.processors !== undefined)
-        await expectProcessor(text, file, processors, () => readRegistrySettings(reference, shell));
+        await checkImage(text, () => readRegistrySettings(reference, shell));
       return { reference };
     }
     return resolveArtifact(connection, text).catch((error: unknown) => {
