@@ -56,7 +56,8 @@ function unpack(tool: Tool, names: readonly string[]): void {
 /** Fetches the lists of another release into `state`, and returns the options with which apt reads them. This computer's own stay as they are. */
 function openRelease(release: string, state: string): readonly string[] {
   mkdirSync(join(state, "lists/partial"), { recursive: true });
-  const source = `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian ${release} main\n`;
+  const [mirror = ""] = (run("apt-get", ["indextargets", "--format", "$(REPO_URI)", "Label: Debian"]).stdout ?? "").split("\n");
+  const source = `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${mirror} ${release} main\n`;
   writeFileSync(join(state, "sources.list"), source);
   const options = [
     `Dir::Etc::SourceList=${state}/sources.list`,
