@@ -9,7 +9,8 @@ export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
  * The shim: it runs the workload, writes and rotates its log, kills what it leaves behind, and stores its exit code in the file `exit`.
  * It runs in the task's folder, with the workload's cgroup as $1, its own as $2, AETHER_MARK as $3, its `endedFile` as $4 and the
  * `daemonCgroup` as $5; each may be empty. The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without
- * buffering, and a full disk only loses lines. Without `notrunc` the Rust dd empties the log when it reads nothing.
+ * buffering, and a full disk only loses lines.
+ * Only GNU's dd may write to the log itself. The Rust one empties a file when it reads nothing, and with `conv=notrunc` it holds lines back.
  */
 export const shimScript = `exec 3>&2 2>/dev/null
 [ -z "$2" ] || echo 0 >"$2/cgroup.procs"
@@ -29,7 +30,11 @@ trap : TERM HUP
   fi
 } | {
   trap '' TERM HUP
-  while copied=$(dd bs=8192 count=256 conv=notrunc 2>&1 >>${logName}) || copied=$(dd bs=8192 count=16 2>&1 >/dev/null); do
+  case $(dd --version) in
+    'dd (coreutils)'*) copy() { copied=$(dd bs=8192 count=256 2>&1 >>${logName}); } ;;
+    *) copy() { copied=$({ dd bs=8192 count=256 2>&4 | tee -a ${logName} >/dev/null; } 4>&1); } ;;
+  esac
+  while copy || copied=$(dd bs=8192 count=16 2>&1 >/dev/null); do
     case $copied in 0+0*) break ;; esac
     [ "$(wc -c <${logName})" -ge ${logBytesMax} ] && mv ${logName} ${logName}.1
   done
