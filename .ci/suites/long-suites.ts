@@ -17,8 +17,13 @@ export const longSuites: readonly Suite[] = [
     name: "templates",
     about: "the blueprints of aether init, under writers that check every acknowledged write",
     cost: "core",
-    process: ["packages/cli/src/delivery/templates"],
-    covers: ["packages/cli/templates", "packages/cli/src/delivery/templates", ...domains("storage")],
+    process: ["packages/cli/src/delivery/templates", "packages/cli/src/delivery/backup"],
+    covers: [
+      "packages/cli/templates",
+      "packages/cli/src/delivery/templates",
+      "packages/cli/src/delivery/backup",
+      ...domains("storage"),
+    ],
   },
   {
     name: "rust-coreutils",

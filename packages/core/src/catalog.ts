@@ -245,6 +245,8 @@ const entries = [
   ["VolumeJobCancelOrdered", { noun: "volume-job", times: [] }],
   ["VolumeJobEnded", { noun: "volume-job", times: [] }],
   ["VolumeJobForgotten", { noun: "volume-job", times: [] }],
+  ["VolumeJobReached", { noun: "volume-job", times: [] }],
+  ["VolumeJobPassed", { noun: "volume-job", times: [] }],
   ["VolumeScheduleAdvanced", { noun: "volume-backup", times: [] }],
   ["VolumeBackedUp", { noun: "volume-backup", times: [] }],
   ["VolumeBackupsListed", { noun: "volume-backup", times: [] }],

@@ -5,12 +5,14 @@ import { deployCommands } from "./deploy/commands.ts";
 import { serviceCommands } from "./discovery/commands.ts";
 import { routeGroups, routeCommands } from "./ingress/commands.ts";
 import { scalingCommands } from "./scaling/commands.ts";
+import { backupCommands } from "./backup/commands.ts";
 
 export const delivery: Domain = {
   heading: "Delivery",
   groups: [
     { path: ["app"], summary: "Applications: their services, deployments and size" },
     { path: ["app", "deployment"], summary: "The record of each deployment" },
+    { path: ["app", "backup"], summary: "Backups of all volumes of an application, taken together" },
     { path: ["app", "access"], summary: "What of their nodes an application's containers may have" },
     { path: ["import"], summary: "Convert the files of other tools" },
     ...routeGroups,
@@ -19,6 +21,7 @@ export const delivery: Domain = {
   ],
   commands: [
     ...deployCommands,
+    ...backupCommands,
     importComposeCommand,
     importDataCommand,
     ...scalingCommands,

@@ -189,6 +189,13 @@ export const clientRoutes = {
     job: "GET /v1/volume-jobs/{id}",
     cancel: "POST /v1/volume-jobs/{id}/cancel",
   },
+  applicationBackups: {
+    list: "GET /v1/applications/{name}/backups",
+    create: "POST /v1/applications/{name}/backups",
+    restore: "POST /v1/applications/{name}/restore",
+    accept: "POST /v1/applications/{name}/restore/accept",
+    jobs: "GET /v1/volume-jobs/{id}/set",
+  },
   power: {
     status: "GET /v1/nodes/{name}/power",
     set: "POST /v1/nodes/{name}/power",
@@ -606,6 +613,7 @@ export interface DeclaredGroups {
   workloads: typeof import("../storage/volume/routes.ts").volumeRoutes &
     typeof import("../workloads/workload/routes.ts").workloadRoutes;
   volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
+  applicationBackups: typeof import("../storage/backup/sets/routes.ts").backupSetRoutes;
   power: typeof import("../fencing/power/routes.ts").powerRoutes;
   machinePower: typeof import("../metal/power/routes.ts").machinePowerRoutes;
   reboots: typeof import("../maintenance/reboot/routes.ts").rebootRoutes;

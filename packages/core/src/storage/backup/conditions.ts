@@ -1,5 +1,6 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { parentOf, volumeJobs } from "../job/state.ts";
+import { withoutStandIns } from "./sets/jobs.ts";
 
 const watched = { backup: "backup", verify: "verification of the backups", snapshot: "scheduled snapshot" };
 
@@ -12,8 +13,7 @@ export const volumeBackupFailing: Condition = {
   alsoOf: "volume",
   wokenBy: { [volumeJobs.name]: (_world, id) => [parentOf(id)] },
   check(_row, id, world) {
-    const ended = world
-      .by(volumeJobs, "volume", id)
+    const ended = withoutStandIns(world.by(volumeJobs, "volume", id))
       .filter(({ row }) => row.state === "failed" || row.state === "succeeded")
       .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
     const [, what] =

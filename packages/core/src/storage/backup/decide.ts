@@ -25,7 +25,7 @@ import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { AssignVolumeJob, CancelVolumeJob, ReportVolumeJob, RequestVolumeJob, ReviewVolumeJobs } from "../job/commands.ts";
-import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobStaged } from "../job/events.ts";
+import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJobStaged } from "../job/events.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
@@ -100,6 +100,12 @@ function decideReceipt(world: World, command: typeof ReportVolumeJob.Type, conte
   if (job === undefined || !answersNewestOrder(world, job, context.actor.name, receipt.index)) return nothing;
 
   if ("outcome" in receipt) return { events: recordOutcome(world, job, receipt.outcome, context) };
+  if ("reached" in receipt) {
+    const { set } = job.row;
+    const nextStep = set?.passed === undefined ? "prepared" : "captured";
+    const isNew = set?.inStep === true && receipt.reached === nextStep && set.reached !== nextStep;
+    return isNew ? { events: [VolumeJobReached.of(id, { step: nextStep })] } : nothing;
+  }
   if ("staged" in receipt) {
     // `replacedBy` lists the volumes that a restore, a rollback or a clone writes. Other jobs have nothing to stage.
     const canBeStaged = job.row.state === "running" && replacedBy(job.row).length > 0;

@@ -35,15 +35,41 @@ import { openMoveOf, volumeMigrations } from "../migration/state.ts";
 import { isApplicationVolume, leadOf } from "../../workloads/placement/volume-users.ts";
 import { findMismatch, volumesOfGroup } from "../../workloads/scheduler/volume-group.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
+import { listKeptSets } from "./sets/retention.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
 
 export function planDispatch(world: World, job: VolumeJob): Dispatch {
+  const own = planOwnDispatch(world, job);
+  if ("waits" in own) return own;
+  const others = listInStep(world, job).filter(({ id }) => id !== job.id);
+  if (job.row.task.kind === "restore") return "among" in own ? followEarlierRestore(world, job, others, own) : own;
+  // A backup that began alone would wait for the others with its hook's locks held.
+  for (const other of others) {
+    const dispatch = other.row.state === "queued" && job.row.task.kind === "backup" ? planOwnDispatch(world, other) : own;
+    if ("waits" in dispatch) return { waits: `${other.row.volume}: ${dispatch.waits}` };
+  }
+  return own;
+}
+
+/** The volumes of an instance, or of a group, need one node. The first of them is auctioned, and the others follow it. */
+function followEarlierRestore(world: World, job: VolumeJob, others: readonly VolumeJob[], auction: Dispatch): Dispatch {
+  const { volume } = job.row;
+  const group = new Set(volumesOfGroup(world, groupOfVolume(world, volume)).map(({ id }) => id));
+  const isLocal = (id: string): boolean => !isShared(declarationOf(world, id)?.driver ?? "folder");
+  const isNeighbour = (id: string): boolean => isLocal(id) && (parentOf(id) === parentOf(volume) || group.has(id));
+  const first = isLocal(volume) ? others.find(({ id, row }) => id < job.id && isNeighbour(row.volume)) : undefined;
+  if (first === undefined) return auction;
+  return first.row.node === null ? { waits: `job ${first.id} comes first` } : { among: [first.row.node] };
+}
+
+function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
   const { volume, vm } = job.row;
   const first = stemsOfJob(job.row)
     .flatMap((stem) => firstInLine(world, stem) ?? [])
-    .find(({ id }) => id !== job.id);
+    .find((other) => other.id !== job.id && !areInStep(other, job));
   if (first !== undefined) return { waits: `job ${first.id} comes first` };
   const own = dispatchFor(world, job, volume);
   if (vm === undefined || !("node" in own)) return own;
@@ -120,7 +146,7 @@ function findInitialisingJob(world: World, volume: string): VolumeJob | undefine
 export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
   const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const policy = policyFor(world, volume, task, node);
+  const policy = withHooksOnce(world, job, policyFor(world, volume, task, node));
   const scheduled =
     task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);
@@ -129,6 +155,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
+  const keptSets = "upkeep" in task && agentLevelOf(world, node) >= 7 ? listKeptSets(world, volume, policy.keep) : [];
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -145,6 +172,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...keepingTerms(world, job, node),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
+    ...(keptSets.length > 0 && { keptSets }),
   };
   return VolumeJobOrdered.of(job.id, { terms });
 }
@@ -200,7 +228,10 @@ function repositoryNeeds(repository: BackupPolicy["repository"]): readonly strin
 export function award(world: World, job: VolumeJob, bids: Readonly<Record<string, unknown>>): readonly DomainEvent[] {
   const scored = Object.entries(bids).map(([node, bid]) => ({ node, score: scoreOrLack(world, job, node, bid) }));
   const able = scored.flatMap(({ node, score }) => (typeof score === "number" ? { node, score } : []));
-  const [best] = able.toSorted((a, b) => b.score - a.score);
+  // The instances of a set that is restored would otherwise all get the same best node.
+  const taken = listInStep(world, job).map(({ row }) => row.node ?? world.get(volumes, row.volume)?.row.node);
+  const crowding = (node: string): number => taken.filter((each) => each === node).length;
+  const [best] = able.toSorted((a, b) => crowding(a.node) - crowding(b.node) || b.score - a.score);
   if (best !== undefined) return [orderOn(world, job, best.node)];
   const lacks = scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`);
   const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, faultCharsMax);

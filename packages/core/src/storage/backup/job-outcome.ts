@@ -57,7 +57,8 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   const outcome: Outcome = leaderFault === null ? reported : { fault: leaderFault, ...reported };
   if (reported.backups === undefined) return outcome;
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
-  return { ...outcome, backups: inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now) };
+  const backups = featureLevelOf(world) < 7 ? reported.backups.map(({ set: _set, ...backup }) => backup) : reported.backups;
+  return { ...outcome, backups: inOrderOfAge(backups, catalogOf(world, job.volume).backups, now) };
 }
 
 /** Only a `list` job keeps the lists of backups and snapshots in its own row, because they are its answer. */
@@ -112,7 +113,8 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   if (backup === undefined) return events;
 
   const { addedBytes: _addedBytes, ...newBackup } = backup;
-  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0 } }));
+  const label = job.set && { set: { id: job.set.id, instances: job.set.instances, inStep: job.set.inStep } };
+  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label } }));
   // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.
   const isUpkeepQueued = jobsOf(world, volume).some(({ row }) => row.state === "queued" && "upkeep" in row.task);
   if (!isUpkeepQueued) events.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));

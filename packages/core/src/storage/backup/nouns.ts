@@ -8,11 +8,13 @@ import { volumeJobRules } from "./decide.ts";
 import { volumeBackupEvents } from "./events.ts";
 import { volumeBackupRoutes } from "./routes.ts";
 import { catalogs, evolveCatalog } from "./state.ts";
+import { backupSetRules } from "./sets/decide.ts";
+import { backupSetRoutes } from "./sets/routes.ts";
 
 export const volumeJob = defineNoun({
   ...volumeJobs,
   events: volumeJobEvents,
-  commands: volumeJobRules,
+  commands: [...volumeJobRules, ...backupSetRules],
   evolve: evolveVolumeJob,
   view: volumeJobView,
 });
@@ -22,6 +24,6 @@ export const volumeCatalog = defineNoun({
   events: volumeBackupEvents,
   commands: [],
   evolve: evolveCatalog,
-  routes: [volumeBackupRoutes],
+  routes: [volumeBackupRoutes, backupSetRoutes],
   conditions: [volumeBackupFailing],
 });

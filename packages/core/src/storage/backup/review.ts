@@ -2,7 +2,7 @@
  * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
  * The leader asks again after each step, so a review gives only the first of these that has something to do:
  *
- * 1. Advance an open job, the oldest first: fail it, end its cancellation, order its swap, or order it on its node.
+ * 1. Take a set of jobs to its next step (sets/advance.ts), or advance an open job, the oldest first: fail it, end its cancellation, order its swap, or order it on its node.
  * 2. Forget old jobs, and stale lines of the catalog.
  * 3. Remove a snapshot, if the volume's storage pool is low.
  * 4. Remove the data that a restore has replaced, once its day is over.
@@ -28,7 +28,7 @@ import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOr
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
-import { copyTargetsOf, isOpen, parentOf, replacedBy, usesRepository, volumeJobs } from "../job/state.ts";
+import { copyTargetsOf, isHolding, isOpen, parentOf, replacedBy, usesRepository, volumeJobs } from "../job/state.ts";
 import type { VolumeJob, VolumeJobRow } from "../job/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
@@ -45,6 +45,9 @@ import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
 import { namingEvents, takesSnapshot, whyNoSnapshot } from "../../workloads/scheduler/application-volumes.ts";
+import { advanceSet } from "./sets/advance.ts";
+import { findSetAgentFault, requestBackups, setIdOf } from "./sets/jobs.ts";
+import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -73,7 +76,9 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
   // After a recovery nothing is done until all agents have reported.
   if (!isSettled(world)) return [];
   const review: Review = { world, volume, jobs: jobsOf(world, volume), now, newJobId: jobId(volume, bits) };
+  const swaps = { findObstacle: swapObstacle, order: orderSwap };
   const steps = [
+    ...review.jobs.map((job) => () => advanceSet(world, job, swaps, setIdOf(bits))),
     ...review.jobs.map((job) => () => advanceJob(world, job)),
     () => [...forgetOldJobs(review), ...pruneCatalog(review)],
     () => relievePool(review),
@@ -104,7 +109,8 @@ function advanceJob(world: World, job: VolumeJob): Events {
     const awaitsReceipt = isResponding(world, row.node ?? "");
     return awaitsReceipt ? [] : endJob(world, job, cancellation(id));
   }
-  if (row.state === "staged") return swapObstacle(world, job) === null ? orderSwap(world, job) : [];
+  // The jobs of a set swap together.
+  if (row.state === "staged") return row.set === undefined && swapObstacle(world, job) === null ? orderSwap(world, job) : [];
   if (row.state === "queued") return dispatchJob(world, job);
   // A job that is running or swapping goes on by its node's receipts.
   return [];
@@ -116,7 +122,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
   // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
-  const agentFault = findAgentFault(world, row.volume, row.task, dispatch.node);
+  const agentFault = findAgentFault(world, row.volume, row.task, dispatch.node) ?? findSetAgentFault(world, job, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));
@@ -273,7 +279,11 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
 function forgetOldJobs({ world, volume, jobs }: Review): Events {
   const endedJobs = jobs.filter(({ row }) => !isOpen(row));
   const newestByKind = new Map(endedJobs.map((job) => [job.row.task.kind, job]));
-  const recentJobs = [...endedJobs.slice(-endedJobsKept), ...newestByKind.values()];
+  const recentJobs = [
+    ...endedJobs.slice(-endedJobsKept),
+    ...newestByKind.values(),
+    ...endedJobs.filter(({ row }) => isHolding(row)),
+  ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   return endedJobs.filter((job) => !keptJobs.includes(job)).map(({ id }) => VolumeJobForgotten.of(id, {}));
 }
@@ -323,6 +333,12 @@ function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: Sc
   if (isPreviousJobOpen) return [];
 
   const coveredUntil = Math.max(recorded.at, now - backlogMs);
+  const due: DueBackup = kind === "backup" ? planDueBackup(world, volume, recorded.at, now) : { kind: "alone" };
+  if (due.kind === "waits") return [];
+  if (due.kind === "set") {
+    const dueTimes = due.members.map((member) => recordNextDueTime(member.volume, kind, schedule, coveredUntil));
+    return [...requestBackups(world, due.members, newJobId.slice(volume.length + 1), recorded.at), ...dueTimes];
+  }
   return [request(world, newJobId, { kind }, recorded.at), recordNextDueTime(volume, kind, schedule, coveredUntil)];
 }
 

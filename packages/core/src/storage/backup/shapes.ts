@@ -31,7 +31,7 @@ export const JobShown = named(
 );
 export type JobShown = typeof JobShown.Type;
 
-const RestorePlan = Schema.Struct({
+export const RestorePlan = Schema.Struct({
   /** The present data in words: its size, its node and its last backup. */
   replaces: Text,
   /** Null: it is kept for a day, if there is room. */

@@ -11,6 +11,8 @@ import { catalogOf, isOfWorkload } from "./state.ts";
 import { resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
+import { hasSilentUser } from "./sets/advance.ts";
+import { withoutStandIns } from "./sets/jobs.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
@@ -21,11 +23,14 @@ export function showJob(world: World, job: VolumeJob): JobShown {
   return { id: job.id, ...named, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
 }
 
+const othersText = "its data is ready, and that of the other volumes is not";
+
 function explainWait(world: World, job: VolumeJob): string | null {
   const { state, node, delay } = job.row;
   if (!isOpen(job.row)) return null;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
-  if (state === "staged") return swapObstacle(world, job);
+  const awaitsOthers = job.row.set !== undefined && job.row.set.passed === undefined && !hasSilentUser(world, job);
+  if (state === "staged") return awaitsOthers ? othersText : swapObstacle(world, job);
   if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;
   const dispatch = planDispatch(world, job);
   return "waits" in dispatch ? dispatch.waits : delay;
@@ -37,7 +42,9 @@ export function showCatalog(world: World, volume: string): CatalogShown {
   const jobs = jobsOf(world, volume).filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   const open = jobs.filter(({ row }) => isOpen(row)).map((job) => showJob(world, job));
   const failures = ["snapshot", "backup", "verify"].flatMap((kind) => {
-    const last = jobs.findLast(({ row }) => row.task.kind === kind && (row.state === "succeeded" || row.state === "failed"));
+    const last = withoutStandIns(jobs).findLast(
+      ({ row }) => row.task.kind === kind && (row.state === "succeeded" || row.state === "failed"),
+    );
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
   const isStuck = !isResponding(world, world.get(volumes, volume)?.row.node ?? "");

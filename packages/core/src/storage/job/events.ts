@@ -5,8 +5,21 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
-import { excludedMax, snapshotsMax } from "./limits.ts";
-import { Fault, JobTask, Outcome, Progress, Root, SnapshotName, VmTask, VolumeId } from "./shapes.ts";
+import { backupsListedMax, excludedMax, snapshotsMax } from "./limits.ts";
+import {
+  CaptureStep,
+  SetId,
+  SetStep,
+  SetTask,
+  Fault,
+  JobTask,
+  Outcome,
+  Progress,
+  Root,
+  SnapshotName,
+  VmTask,
+  VolumeId,
+} from "./shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -42,6 +55,8 @@ export const Terms = Schema.Struct({
   lead: Schema.optionalKey(Name),
   /** The folders of this volume that a backup leaves out, each below its top. Feature level 7. */
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
+  /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. Feature level 7. */
+  keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
 });
 export type Terms = typeof Terms.Type;
 
@@ -49,7 +64,13 @@ export type Terms = typeof Terms.Type;
 export const VolumeJobRequested = defineEvent({
   ...first,
   type: "VolumeJobRequested",
-  fields: { task: JobTask, tenant: Schema.NullOr(Name), dueAt: Schema.NullOr(Timestamp), vm: Schema.optionalKey(VmTask) },
+  fields: {
+    task: JobTask,
+    tenant: Schema.NullOr(Name),
+    dueAt: Schema.NullOr(Timestamp),
+    vm: Schema.optionalKey(VmTask),
+    set: Schema.optionalKey(SetTask),
+  },
 });
 /** No node that was asked can take it. */
 export const VolumeJobDelayed = defineEvent({ ...first, type: "VolumeJobDelayed", fields: { why: Fault } });
@@ -63,6 +84,10 @@ export const VolumeJobProgressed = defineEvent({
 export const VolumeJobStaged = defineEvent({ ...first, type: "VolumeJobStaged", fields: {} });
 /** The instance has stopped, so the node may replace the volume's data with the staged data. */
 export const VolumeJobSwapOrdered = defineEvent({ ...first, type: "VolumeJobSwapOrdered", fields: { generation: Index } });
+/** The job's node waits at this step for the other jobs of its set. */
+export const VolumeJobReached = defineEvent({ type: "VolumeJobReached", v: 1, level: 7, fields: { step: CaptureStep } });
+/** The job's set has passed this step. */
+export const VolumeJobPassed = defineEvent({ type: "VolumeJobPassed", v: 1, level: 7, fields: { step: SetStep } });
 export const VolumeJobCancelOrdered = defineEvent({ ...first, type: "VolumeJobCancelOrdered", fields: {} });
 export const VolumeJobEnded = defineEvent({
   ...first,
@@ -81,5 +106,7 @@ export const volumeJobEvents = [
   VolumeJobCancelOrdered,
   VolumeJobEnded,
   VolumeJobForgotten,
+  VolumeJobReached,
+  VolumeJobPassed,
 ];
 export type VolumeJobEvent = EventOf<(typeof volumeJobEvents)[number]>;

@@ -20,3 +20,6 @@ export const excludedMax = 32;
 
 /** The step in which a job of the kind `read` takes a stream. */
 export const awaitsReaderStep = "waiting for its reader";
+
+/** Begins the fault of a job that has failed only because another of its set has. */
+export const followedFault = "it was given up with the other volumes, because ";

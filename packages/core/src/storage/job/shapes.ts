@@ -82,6 +82,28 @@ export type Consistency = typeof Consistency.Type;
 /** Owner and octal mode of the top folder. */
 export const Root = matching(/^\d{1,10}:\d{1,10}:[0-7]{1,4}$/, "UID:GID:MODE");
 
+/** A set: the backups, or the restores, of all volumes of an application (docs/internals/storage/backup-sets.md). Feature level 7. */
+export const SetId = hex(8, 8);
+
+export const SetLabel = Schema.Struct({
+  id: SetId,
+  /** How many instances the volume's service had. 0 for a volume that is no instance's own. */
+  instances: Index,
+  /** Whether the job passes each step together with the set's other such jobs. */
+  inStep: Schema.Boolean,
+});
+export type SetLabel = typeof SetLabel.Type;
+
+/** `workload`: the one whose own volume this is. A restore keeps all its instances from starting, also those that are added meanwhile. */
+export const SetTask = Schema.Struct({ ...SetLabel.fields, workload: optional(text(128)) });
+export type SetTask = typeof SetTask.Type;
+
+/** The steps of a backup that its node reports, and all steps. backup/sets/advance.ts explains them. */
+export const CaptureStep = Schema.Literals(["prepared", "captured"]);
+export type CaptureStep = typeof CaptureStep.Type;
+export const SetStep = Schema.Literals([...CaptureStep.literals, "staged", "stopped", "ended"]);
+export type SetStep = typeof SetStep.Type;
+
 /** `id` is restic's short one. restic 0.14 tells the size only while it makes the backup. */
 export const Backup = Schema.Struct({
   id: BackupId,
@@ -89,6 +111,7 @@ export const Backup = Schema.Struct({
   bytes: Schema.NullOr(Index),
   consistency: Consistency,
   root: optional(Root),
+  set: optional(SetLabel),
 });
 export type Backup = typeof Backup.Type;
 
@@ -136,5 +159,6 @@ export const JobReport = Schema.Union([
   Schema.Struct({ index: Index, progress: Progress }),
   Schema.Struct({ index: Index, staged: Schema.Literal(true) }),
   Schema.Struct({ index: Index, outcome: Outcome }),
+  Schema.Struct({ index: Index, reached: CaptureStep }),
 ]);
 export type JobReport = typeof JobReport.Type;

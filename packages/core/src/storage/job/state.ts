@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
-import type { JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
+import type { CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
 
 export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
 
@@ -12,6 +12,8 @@ export interface VolumeJobRow {
   readonly tenant: string | null;
   readonly task: JobTask;
   readonly vm?: VmTask;
+  /** `reached`: the last step that its node has reported. `passed`: the last one that the set has passed. */
+  readonly set?: SetTask & { readonly reached?: CaptureStep; readonly passed?: SetStep };
   readonly dueAt: number | null;
   readonly requested: { readonly index: number; readonly at: number };
   readonly state: (typeof jobStates)[number];
@@ -55,7 +57,10 @@ export const stemsOfJob = (row: VolumeJobRow): readonly string[] => [
   ...new Set([...volumesOfJob(row).map(parentOf), ...(row.vm === undefined ? [] : [row.vm.instance])]),
 ];
 
-export const volumeJobs: Table<VolumeJobRow, "workload" | "volume" | "instance" | "open" | "view" | "initialises"> = {
+export const volumeJobs: Table<
+  VolumeJobRow,
+  "workload" | "volume" | "instance" | "open" | "view" | "initialises" | "set" | "holds"
+> = {
   name: "volume-job",
   indexes: {
     workload: (_row, id) => id.split(".", 1),
@@ -63,8 +68,14 @@ export const volumeJobs: Table<VolumeJobRow, "workload" | "volume" | "instance" 
     instance: (row) => (isOpen(row) ? stemsOfJob(row) : []),
     open: (row) => (isOpen(row) ? ["yes", row.state] : []),
     view: ({ order }) => (order === null ? [] : [order.node]),
-    initialises: ({ order, task }) =>
-      task.kind === "backup" && order?.mayInit === true ? [order.policy.repository?.location ?? ""] : [],
+    // A job in step has made the repository before it reaches its first step.
+    initialises: ({ order, task, set }) =>
+      task.kind === "backup" && order?.mayInit === true && set?.reached === undefined
+        ? [order.policy.repository?.location ?? ""]
+        : [],
+    // One entry requests the jobs of one set.
+    set: ({ set, requested }) => (set === undefined ? [] : [String(requested.index)]),
+    holds: (row) => (isHolding(row) ? holdKeys(row.set?.workload ?? null, [row.volume]) : []),
   },
 };
 
@@ -73,9 +84,30 @@ export const restoreOf = (world: World, instance: string): VolumeJob | undefined
   world.by(volumeJobs, "instance", instance).find(({ row }) => writesTo(row, instance));
 
 export const mustStopForRestore = (world: World, instance: string): boolean =>
-  world
-    .by(volumeJobs, "instance", instance)
-    .some(({ row }) => row.state === "staged" && !row.cancelling && writesTo(row, instance));
+  world.by(volumeJobs, "instance", instance).some(({ row }) => stopsItsUsers(row) && writesTo(row, instance));
+
+/** The instances of a set stop only when all its data is staged. */
+export const stopsItsUsers = ({ state, cancelling, set }: VolumeJobRow): boolean =>
+  state === "staged" && !cancelling && (set === undefined || set.passed === "staged");
+
+/** All jobs of the job's set, in the order of their ids. */
+export const jobsOfSet = (world: World, { row }: VolumeJob): readonly VolumeJob[] =>
+  world.by(volumeJobs, "set", String(row.requested.index)).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+
+/** A job of a set's restore keeps instances from starting until the whole set has ended, which may be long after the job. */
+export const isHolding = ({ set, task }: VolumeJobRow): boolean =>
+  set !== undefined && replacesData(task) && set.passed !== "ended";
+
+const holdKeys = (workload: string | null, volumes: readonly string[]): readonly string[] => [
+  ...(workload === null ? [] : [`workload ${workload}`]),
+  ...volumes.map((volume) => `volume ${volume}`),
+];
+
+/** The newest job that holds the instances of this workload, or the users of one of these volumes. */
+export const findSetHold = (world: World, workload: string | null, volumes: readonly string[]): VolumeJob | undefined =>
+  holdKeys(workload, volumes)
+    .flatMap((key) => world.by(volumeJobs, "holds", key))
+    .toSorted((a, b) => b.row.requested.index - a.row.requested.index)[0];
 
 /** The source of a clone runs on. */
 const writesTo = (row: VolumeJobRow, instance: string): boolean =>
@@ -87,7 +119,7 @@ export function evolveVolumeJob(
   { index, at }: EventContext,
 ): VolumeJobRow | undefined {
   if (event.type === "VolumeJobRequested") {
-    const { id, task, tenant, dueAt, vm } = event;
+    const { id, task, tenant, dueAt, vm, set } = event;
     const unset = {
       delay: null,
       node: null,
@@ -97,6 +129,7 @@ export function evolveVolumeJob(
       endedAt: null,
       outcome: {},
       ...(vm && { vm }),
+      ...(set && { set }),
     };
     return { volume: parentOf(id), tenant, task, dueAt, requested: { index, at }, state: "queued", cancelling: false, ...unset };
   }
@@ -118,6 +151,10 @@ export function evolveVolumeJob(
         state: "swapping",
         order: row.order && { ...row.order, index, swap: { generation: event.generation, index } },
       };
+    case "VolumeJobReached":
+      return row.set === undefined ? row : { ...row, set: { ...row.set, reached: event.step } };
+    case "VolumeJobPassed":
+      return row.set === undefined ? row : { ...row, set: { ...row.set, passed: event.step } };
     case "VolumeJobCancelOrdered":
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
     case "VolumeJobEnded":

@@ -8,7 +8,7 @@ import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
 export type JobOrder = NonNullable<VolumeJobRow["order"]> &
-  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm"> & {
+  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm" | "set"> & {
     /** The cluster's time when the job was ordered. */
     readonly at: number;
     readonly scheduled?: true;
@@ -20,11 +20,12 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
-  needs: ({ vm, task, order }) => {
+  needs: ({ vm, task, order, set }) => {
+    if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return 7;
     if (isOfLevel7(task) || order?.exclude !== undefined) return 7;
     return vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6;
   },
-  render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm }, level, world): JobOrder | undefined =>
+  render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm, set }, level, world): JobOrder | undefined =>
     order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
       ? undefined
       : {
@@ -35,6 +36,8 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           cancelling,
           at: startedAt ?? 0,
           ...(vm && { vm }),
+          // The steps of a restore concern only the leader.
+          ...(set !== undefined && task.kind === "backup" && { set }),
           ...(level >= 6 && dueAt !== null && { scheduled: true }),
           ...(level >= 7 && task.kind === "verify" && lastBackupOf(world, volume)),
         },

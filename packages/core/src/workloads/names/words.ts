@@ -48,7 +48,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "workload (?:snapshot [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|auction)[a-z]+)",
   ].join("|"),
   app: [
-    "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment|access)[a-z]+",
+    "import data|ingress maintenance o(?:n|ff)|app deployment show|app backup [a-z]+|app (?!deployment|access|backup)[a-z]+",
     "deploy (?:status|promote|rollback|resume|pause|complete)",
   ].join("|"),
   volume: "site replicate|volume (?:job cancel|backup [a-z]+|(?!create|list|job|backup)[a-z]+)",

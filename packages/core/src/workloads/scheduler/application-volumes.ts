@@ -7,7 +7,7 @@
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { isOpen, replacedBy, volumeJobs, type VolumeJob, type VolumeJobRow } from "../../storage/job/state.ts";
+import { isOpen, replacedBy, stopsItsUsers, volumeJobs, type VolumeJob, type VolumeJobRow } from "../../storage/job/state.ts";
 import { openMoveOf } from "../../storage/migration/state.ts";
 import { VolumeMountsChanged, VolumeMoved, VolumeNamed } from "../../storage/volume/events.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
@@ -97,7 +97,7 @@ export const findRestore = (world: World, id: string): VolumeJob | undefined =>
 export const hasStagedRestore = (world: World, template: Template): boolean =>
   applicationVolumeIds(template).some((id) => {
     const job = findRestore(world, id)?.row;
-    return job?.state === "staged" && !job.cancelling;
+    return job !== undefined && stopsItsUsers(job);
   });
 
 /** Whether the task promises the data of one moment. */

@@ -10,7 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import { attachmentNeeds, specWithDisks } from "../placement/disks.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
-import { restoreOf } from "../../storage/job/state.ts";
+import { findSetHold, jobsOfSet, restoreOf } from "../../storage/job/state.ts";
 import { asMigrated, unbound, volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { isSingleton } from "../spec/lease.ts";
@@ -27,7 +27,7 @@ import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import type { Successor } from "../successor/state.ts";
 import { locateGroup } from "./application-volumes.ts";
 import { needsOfGroup, type Group } from "./volume-group.ts";
-import { volumeFullName } from "../placement/volume-users.ts";
+import { applicationOfSpec, volumeFullName } from "../placement/volume-users.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -87,6 +87,8 @@ export function findPendingInstance(
   const stray = isSingleton(spec) ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: strayText(world, name, stray, spec.template.stay) };
 
+  const held = spec.template.volumes.length === 0 ? null : explainSetHold(world, id, slot, spec);
+  if (held !== null) return { reason: "volume", detail: held };
   // Jobs on volumes are found by stem: the NAME.SLOT with which a volume's id begins.
   const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);
   const [unready] = stems.flatMap((stem) => explainUnreadyData(world, stem) ?? []);
@@ -154,6 +156,16 @@ function afterHandover(world: World, volume: Volume, constraints: Constraints): 
   if (canRunOn(volume.row.node)) return volume;
   const copy = peersOf(volume.row).find((each) => isCurrent(world, each) && canRunOn(each.node));
   return copy === undefined ? volume : { ...volume, row: { ...volume.row, node: copy.node } };
+}
+
+function explainSetHold(world: World, workload: string, slot: string, spec: WorkloadSpec): string | null {
+  const ids = spec.template.volumes.map((entry) => volumeIdOf(workload, slot, entry));
+  const hold = findSetHold(world, workload, ids);
+  if (hold === undefined) return null;
+  const failed = jobsOfSet(world, hold).find(({ row }) => row.state === "failed" && row.set?.passed === "stopped");
+  if (failed === undefined) return `it starts when all volumes of restore ${hold.row.set?.id} are restored`;
+  const name = applicationOfSpec(world, spec) ?? workload;
+  return `the restore of ${failed.row.volume} has failed, and other volumes may be restored; see: aether app backup list ${name}`;
 }
 
 function explainUnreadyData(world: World, stem: string): string | null {

@@ -117,7 +117,10 @@ class VolumeJobs implements Reconciler {
     // Any job may wait for a node, or for another job's end.
     const hasEnded = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.endedAt != null);
     const mayUnblockJobs = hasEnded || [agents, fences, migrations, protections].some((table) => changed(table).length > 0);
+    // The jobs of a set also wait for each other's orders and steps.
+    const hasSetChanged = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.set !== undefined);
     return [
+      ...(hasSetChanged ? ofJobs(world.by(volumeJobs, "open", "queued").filter(({ row }) => row.set !== undefined)) : []),
       ...changed(volumes),
       ...changed(catalogs),
       ...changed(volumeJobs).map(parentOf),

@@ -22,4 +22,6 @@ export const samples = [
   events.VolumeJobCancelOrdered.of(id, {}),
   events.VolumeJobEnded.of(id, { state: "failed", outcome: { fault: "a1 is fenced" } }),
   events.VolumeJobForgotten.of(id, {}),
+  events.VolumeJobReached.of(id, { step: "prepared" }),
+  events.VolumeJobPassed.of(id, { step: "captured" }),
 ];

@@ -14,11 +14,12 @@ import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
-import { asCount, parseMessage, shortId } from "./restic-output.ts";
+import { asCount, parseMessage, setTags, shortId } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { takeSnapshotInStep } from "./set-snapshot.ts";
 
 /** The dot keeps this name apart from operators' snapshots. It is fixed, because at the same path restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
@@ -38,9 +39,17 @@ export async function backUp(job: Job): Promise<void> {
   if (!(await driver.has(volume))) throw noData(volume);
   if (job.isResumed) await forgetAttempts(job, restic);
   if (scheduled === true && (await notes.values("began")).includes("empty")) await refuseOverEarlier(job, restic);
+  if (job.order.set?.inStep === true) await prepareForSet(job, restic);
   await readAndStore(job, driver, restic);
   // The note says that the volume began empty. It has a backup of its own now, so the schedule need not wait any more.
   await notes.set("began", null);
+}
+
+/** The set's other jobs are ordered only when this one can no longer be making the repository. */
+async function prepareForSet(job: Job, restic: Restic): Promise<void> {
+  if (job.order.set?.passed !== undefined)
+    throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
+  if (job.order.mayInit) await withRepository(job, restic, async () => void (await restic.list("--tag", `job=${job.id}`)));
 }
 
 /**
@@ -100,7 +109,7 @@ async function storeInPlace(job: Job, driver: DiskDriver, restic: Restic): Promi
 async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
   const { volume } = job.order;
   const storeOne = async (rereadsAll: boolean): Promise<void> => {
-    const consistency = await takeSnapshot(job, backupSnapshot);
+    const consistency = await (job.order.set?.inStep === true ? takeSnapshotInStep : takeSnapshot)(job, backupSnapshot);
     // The snapshot of a qcow2 image lies inside the file that a machine would open.
     const stopWatching = job.order.driver === "qcow2" ? job.restartOnWriter() : undefined;
     const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom).finally(stopWatching);
@@ -117,11 +126,15 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Prom
   }
 }
 
-/** Uploads the disk, and makes the repository first if it is missing and the order allows that. */
-async function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
+function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
+  return job.inSlot(() => withRepository(job, restic, () => upload(job, restic, reading)));
+}
+
+/** Does the work, and makes the repository first if it is missing and the order allows that. */
+async function withRepository(job: Job, restic: Restic, work: () => Promise<void>): Promise<void> {
   const location = job.order.policy.repository?.location ?? "";
   try {
-    await upload(job, restic, reading);
+    await work();
   } catch (error) {
     if (!lacksRepository(error)) throw error;
     const refresh = `aether volume backups ${job.order.volume} --refresh`;
@@ -131,7 +144,7 @@ async function store(job: Job, restic: Restic, reading: Reading): Promise<void> 
       throw new Error(`this node has no folder ${location}; make or mount it there`, { cause: error });
     job.say({ step: "making the repository" });
     await restic.run(["init"]);
-    await upload(job, restic, reading);
+    await work();
   }
 }
 
@@ -143,7 +156,10 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     isLive && tenant !== null ? inFolderWithoutLinks : inFolder,
     exclude,
   );
-  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
+  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`, ...setTags(job.order.set)].flatMap((tag) => [
+    "--tag",
+    tag,
+  ]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.
   const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
   let summary = parseMessage("");

@@ -7,7 +7,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/storage/job/limits";
-import type { JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
+import type { CaptureStep, JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentFolder } from "../../folder.ts";
@@ -56,7 +56,11 @@ export interface JobRecord {
 }
 
 /** What is reported to the leader. `staged`: the data of a restore lies ready beside the volume, and waits for the order to swap it in. */
-type State = { readonly progress: Progress } | { readonly staged: true } | { readonly outcome: Outcome };
+type State =
+  | { readonly progress: Progress }
+  | { readonly staged: true }
+  | { readonly reached: CaptureStep }
+  | { readonly outcome: Outcome };
 
 export const jobsFolder = "volume-jobs";
 
@@ -81,6 +85,8 @@ export class JobRunner {
   #state: State | null = null;
   #reportedAt = { first: performance.now(), last: 0 };
   #isClosed = false;
+  /** The slots in which a job in step has yet to take its turn. */
+  #laterSlots: Slots | undefined;
 
   constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
     this.#ports = ports;
@@ -120,6 +126,10 @@ export class JobRunner {
   /** Only backups and verifications wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
   async #inTurn(slots: Slots): Promise<Outcome> {
     const { signal } = this.#ending;
+    if (this.#order.set?.inStep === true) {
+      this.#laterSlots = slots;
+      return this.#attempts();
+    }
     if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
       return this.#attempts();
     const done: Outcome[] = [];
@@ -227,6 +237,8 @@ export class JobRunner {
       },
       refuseIfMoved: () => this.#refuseIfMoved(),
       awaitSwap: () => this.#awaitSwap(signal),
+      awaitStep: (step, until) => this.#awaitStep(step, until),
+      inSlot: (work) => this.#laterSlots?.run(work, signal).then(() => signal.throwIfAborted()) ?? work(),
       acceptReader: () => this.reader.accept(signal),
     };
   }
@@ -246,6 +258,11 @@ export class JobRunner {
     if (this.#order.task.kind === "restore" && !isShared(this.#order.driver))
       await notePromotion(this.#ports.folder.path, this.#order.volume, swap);
     signal.throwIfAborted();
+  }
+
+  async #awaitStep(step: CaptureStep, signal: AbortSignal): Promise<void> {
+    this.#set({ reached: step });
+    while (this.#order.set?.passed !== step) await once(this.#changes, "change", { signal });
   }
 
   /** Rejects if a shared volume has had a writer that is newer than this node's view. */

@@ -1,5 +1,5 @@
 /** What the steps of one job are given. */
-import type { Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
+import type { CaptureStep, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import type { DataNotes } from "../drivers/data-notes.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
@@ -50,6 +50,10 @@ export interface Job extends Instances, VolumeAccess {
   readonly refuseIfMoved: () => Promise<void>;
   /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
   readonly awaitSwap: () => Promise<void>;
+  /** Reports that the job has reached the step, and resolves when its set has passed it. */
+  readonly awaitStep: (step: CaptureStep, signal: AbortSignal) => Promise<void>;
+  /** Runs the work in one of the node's slots. Only a job in step has none yet: it would hold one while it waits for a job that needs one. */
+  readonly inSlot: (work: () => Promise<void>) => Promise<void>;
   /** Resolves when a stream asks for the files of its backup. */
   readonly acceptReader: () => Promise<Reader>;
 }

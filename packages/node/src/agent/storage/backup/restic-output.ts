@@ -1,7 +1,7 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 
 /** One of restic's snapshots. */
@@ -47,6 +47,15 @@ export function storedIn(text: string): readonly Stored[] {
 
 export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
+
+export const setTags = (set: SetLabel | undefined): readonly string[] =>
+  set === undefined ? [] : [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`];
+
+export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {
+  const id = tags.get("set") ?? "";
+  if (!/^[0-9a-f]{8}$/.test(id)) return {};
+  return { set: { id, instances: asCount(Number(tags.get("set-instances"))), inStep: tags.get("set-in-step") === "true" } };
+}
 
 /**
  * Reads from an error line of `backup --json` why the backup lacks a file. Null for other lines, and for errors of the scan that only counts

@@ -2,7 +2,7 @@
 import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { hostOf, type Job } from "./job.ts";
-import { consistencyOf, type Stored } from "./restic-output.ts";
+import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
 export async function list(job: Job, from: string): Promise<void> {
@@ -37,14 +37,17 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
 /**
  * The options of `restic forget` that say which backups the rules apply to, or null for none. The rules go by dates, so a backup that is
  * dated in the future would count as the newest for ever, and push out good ones. It is left out, and stays. The last backup that a job
- * has reported stays too, whatever its date, and whatever a failed job has left after it.
+ * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names.
  */
-function retentionScope({ cluster, at, lastBackup }: JobOrder, stored: readonly Stored[]): readonly string[] | null {
+function retentionScope(
+  { cluster, at, lastBackup, keptSets = [] }: JobOrder,
+  stored: readonly Stored[],
+): readonly string[] | null {
   const ours = stored.filter(({ tags }) => tags.get("cluster") === cluster);
   const jobTagsOf = (backups: readonly Stored[]) =>
     backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
   const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
-  const protection = jobTagsOf(last).flatMap((tag) => ["--keep-tag", tag]);
+  const protection = [...jobTagsOf(last), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
   const misdated = new Set(jobTagsOf(ours.filter((backup) => backup.at > at)));
   if (ours.every((backup) => backup.at <= at)) return ["--tag", `cluster=${cluster}`, ...protection];
   // restic selects by tags alone. A backup is selected if it has all the tags of any one option.
@@ -59,6 +62,10 @@ export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promi
   });
 
 export const listed = (stored: readonly Stored[]) =>
-  stored
-    .slice(-backupsListedMax)
-    .map((each) => ({ id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each) }));
+  stored.slice(-backupsListedMax).map((each) => ({
+    id: each.id.slice(0, 8),
+    at: each.at,
+    bytes: null,
+    consistency: consistencyOf(each),
+    ...setLabelOf(each),
+  }));

@@ -48,7 +48,7 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
 }
 
 /** A user that only reads an application's volume need not be paused. */
-function locateWriters({ writers, launcher, order }: Job): readonly Writer[] {
+export function locateWriters({ writers, launcher, order }: Job): readonly Writer[] {
   const onlyReads = ({ template }: Task): boolean =>
     template.volumes.some(({ ofApplication, readOnly }) => ofApplication?.id === order.volume && readOnly === true);
   return writers().flatMap((task) => (onlyReads(task) ? [] : launcher.locate(task)));

@@ -1,0 +1,60 @@
+/** The backups of whole applications and services, as data. */
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { detach, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
+
+const target = { name: "name", about: "an application or a service", completion: "app" } as const;
+const following = [detach, timeout("how long to follow it (default 24h); it goes on afterwards")];
+
+export const backupCommands: readonly CommandSpec[] = [
+  {
+    path: ["app", "backup", "create"],
+    summary: "Back up all volumes of an application or a service together",
+    about:
+      '[backup] in the blueprint names the repository. With method = "snapshot", all\nvolumes hold the same moment. If one volume fails, the backup fails.',
+    examples: [
+      { line: "aether app backup create shop", about: "the whole application" },
+      { line: "aether app backup create shop/db", about: "all instances of one service" },
+    ],
+    args: [target],
+    flags: following,
+    outputs: tableAndJson,
+    load: () => import("./create.ts"),
+  },
+  {
+    path: ["app", "backup", "list"],
+    summary: "Show the backups of an application or a service",
+    examples: [
+      { line: "aether app backup list shop", about: "" },
+      { line: "aether app backup list shop --refresh", about: "also those of another cluster" },
+    ],
+    args: [target],
+    flags: [
+      { name: "refresh", kind: "switch", about: "have the nodes read the repository" },
+      timeout("how long to wait for that (default 2m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./list.ts"),
+  },
+  {
+    path: ["app", "restore"],
+    summary: "Restore all volumes of an application or a service",
+    about:
+      "The instances run until all data is ready. Then all stop, all data is swapped,\nand all start. See docs/guides/storage/application-backups.md.",
+    examples: [
+      { line: "aether app restore shop", about: "the newest whole backup; asks first" },
+      { line: "aether app restore shop/db --at '2h ago'", about: "one service" },
+      { line: "aether app restore shop --undo", about: "back to what was replaced" },
+    ],
+    args: [target],
+    flags: [
+      text("backup", "ID", "one of `aether app backup list` (default: the newest)"),
+      text("at", "TIME", "the newest backup up to this time: '2h ago'"),
+      { name: "undo", kind: "switch", about: "go back to what the last restore has replaced" },
+      { name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" },
+      yes,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./restore.ts"),
+  },
+];

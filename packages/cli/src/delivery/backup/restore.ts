@@ -1,0 +1,146 @@
+import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { clientOf, once } from "../../base/context/api.ts";
+import { readVolume } from "../../base/placement/volumes.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText, parseMoment } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { awaitUsers, listReadyUsers } from "../../storage/volume/await-users.ts";
+import {
+  countText,
+  findCause,
+  followSet,
+  leftOutText,
+  partialHint,
+  readSets,
+  refreshSets,
+  withTarget,
+  type Target,
+} from "./target.ts";
+
+interface Choice {
+  readonly source: { readonly backup: string; readonly undo?: true };
+  readonly what: string;
+}
+
+/** `aether app restore NAME`. */
+export const run = withTarget(async (target) => {
+  const { api, call, shell, application, scope, name } = target;
+  refuseMixedSources(target);
+  const sets = await readSets(target);
+  if (call.switched("accept-partial")) return acceptPartial(target, sets);
+  const { source, what } = call.switched("undo") ? chooseUndo(target, sets) : await chooseBackup(target, sets);
+  refuseBy(sets.obstacle);
+
+  shell.err(planText(sets));
+  const question = `this replaces the data of ${countText(sets.volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
+  await confirmByName(shell, question, name, call.switched("yes"));
+  const users = call.switched("detach") ? [] : await listAllReadyUsers(target, sets);
+  const { answer } = await clientOf(api).applicationBackups.restore(application, once({ body: { ...scope, ...source } }));
+  if (call.switched("detach"))
+    return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
+
+  const jobs = await followSet(target, "restore", answer.jobs);
+  await requireRestored(target, jobs);
+  printResult(call, shell, { id: answer.id, ...source, jobs }, `${name} is restored from ${what}: ${countText(jobs)}`);
+  shell.err(keptText(jobs, name));
+  await awaitUsers(target, users);
+});
+
+function refuseMixedSources({ call }: Target): void {
+  const switched = ["undo", "accept-partial"].filter((flag) => call.switched(flag));
+  const [first, second] = [...switched, ...["backup", "at"].filter((flag) => call.text(flag) !== undefined)];
+  if (second !== undefined) throw usage(`--${first} and --${second} do not go together`, "see: aether app restore --help");
+}
+
+function refuseBy(obstacle: SetShown["obstacle"]): void {
+  if (obstacle !== null) throw new Failure(exit.rejected, obstacle.message, obstacle.hint, "conflict");
+}
+
+/** The request names one backup, so that a later one cannot take the place of the one that was confirmed. */
+async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
+  const { call, name } = target;
+  const named = call.text("backup")?.toLowerCase();
+  const at = call.text("at");
+  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
+  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  const pickWhole = ({ backups }: SetsShown) =>
+    backups.findLast((each) => each.missing.length === 0 && (named === undefined ? each.at <= until : each.id === named));
+
+  // A new cluster knows no backup until its nodes have read the repository.
+  const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : sets;
+  const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
+  if (found === undefined) {
+    const which =
+      named === undefined
+        ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
+        : `backup ${printable(named.slice(0, 70))} of ${name}`;
+    throw new Failure(exit.notFound, `the repository has no ${which}`, `see: aether app backup list ${name}`);
+  }
+  refuseBy(found.obstacle);
+  const holds = found.oneMoment ? "one moment" : "several moments";
+  return { source: { backup: found.id }, what: `backup ${found.id} of ${momentText(found.at)} (${holds})` };
+}
+
+function chooseUndo({ name }: Target, { undo }: SetsShown): Choice {
+  if (undo !== null) return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}` };
+  throw new Failure(
+    exit.notFound,
+    `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day while there is room`,
+    `for its backups: aether app backup list ${name}`,
+  );
+}
+
+function planText(sets: SetsShown): string {
+  const lines = sets.volumes.map(({ volume, restorePlan: plan }) => {
+    if (plan === undefined) return "";
+    const fate =
+      plan.whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back: ${plan.whyNotKept}`;
+    return `the present data of ${volume} (${plan.replaces}) ${fate}\n`;
+  });
+  return lines.join("") + leftOutText(sets, "the restore does not change");
+}
+
+async function listAllReadyUsers({ api }: Target, { volumes }: SetsShown) {
+  const users = [];
+  for (const { volume } of volumes) users.push(...(await listReadyUsers(api, await readVolume(api, volume))));
+  return [...new Map(users.map((user) => [user.name, user])).values()];
+}
+
+async function requireRestored(target: Target, jobs: readonly JobShown[]): Promise<void> {
+  const cause = findCause(jobs);
+  if (cause === undefined) return;
+  const { name } = target;
+  const { restoring } = await readSets(target);
+  if (restoring.length === 0)
+    throw new Failure(exit.failed, `${name} is not restored, and no data was replaced: ${cause}`, "see: aether volume job list");
+  throw new Failure(
+    exit.failed,
+    `the restore of ${name} has failed, and its instances stay stopped: ${cause}`,
+    partialHint(name),
+  );
+}
+
+function keptText(jobs: readonly JobShown[], name: string): string {
+  if (jobs.every(({ volume, outcome }) => outcome.kept?.volumes.includes(volume) === true))
+    return `to undo this within a day: aether app restore ${name} --undo\n`;
+  const warnings = jobs.map(({ volume, outcome: { kept } }) =>
+    kept?.whyNot === undefined ? "" : `warning: the replaced data of ${volume} is not kept: ${printable(kept.whyNot)}\n`,
+  );
+  return warnings.join("");
+}
+
+async function acceptPartial({ api, call, shell, application, scope, name }: Target, { restoring }: SetsShown): Promise<void> {
+  for (const { volume, state } of restoring)
+    shell.err(`${volume} ${state === "succeeded" ? "is restored" : "may have its old data"}\n`);
+  await confirmByName(
+    shell,
+    `this starts the instances of ${name} on data that may not fit together`,
+    name,
+    call.switched("yes"),
+  );
+  const { changed } = await clientOf(api).applicationBackups.accept(application, once({ body: scope }));
+  printResult(call, shell, { name, changed }, changed ? `the instances of ${name} may start` : `no restore holds ${name} back`);
+}

@@ -1,0 +1,18 @@
+/** The commands on all volumes of an application, or of one of its services. Their id is the application's name. Feature level 7. */
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../../kernel/define.ts";
+import { Name } from "../../../workloads/spec/spec.ts";
+import { SetId } from "../../job/shapes.ts";
+
+const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
+
+/** `service` is an id. */
+export const scopeFields = { service: Schema.optionalKey(Name) };
+/** With `undo`, `backup` is the id of a restore, and the volumes go back to the data that this restore has replaced. */
+export const restoreFields = { ...scopeFields, backup: SetId, undo: Schema.optionalKey(Schema.Literal(true)) };
+
+/** The answer of these two is `{id, jobs}`. */
+export const BackUpApplication = defineCommand({ ...operator, type: "BackUpApplication", fields: scopeFields });
+export const RestoreApplication = defineCommand({ ...operator, type: "RestoreApplication", fields: restoreFields });
+/** Lets the instances start on what a restore that has failed part-way has left. */
+export const AcceptPartialRestore = defineCommand({ ...operator, type: "AcceptPartialRestore", fields: scopeFields });

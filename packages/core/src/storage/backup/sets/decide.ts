@@ -1,0 +1,205 @@
+/** Decides people's requests for the backup and the restore of all volumes of an application, or of one of its services. */
+import { actorRefusal } from "../../../cluster/cluster/access.ts";
+import { featureLevelOf } from "../../../cluster/cluster/state.ts";
+import { deploymentsOf } from "../../../delivery/deployment/state.ts";
+import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../../kernel/command.ts";
+import type { Identity } from "../../../kernel/event.ts";
+import { sees } from "../../../kernel/tenancy.ts";
+import type { World } from "../../../kernel/world.ts";
+import { fullNameOf } from "../../../workloads/names/names.ts";
+import { workloadOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
+import { slotOf } from "../../../workloads/spec/storage.ts";
+import { VolumeJobCancelOrdered } from "../../job/events.ts";
+import { keptSnapshotName } from "../../job/limits.ts";
+import type { JobTask } from "../../job/shapes.ts";
+import { findSetHold, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
+import { volumes } from "../../volume/state.ts";
+import { findJobsInTheWay } from "../decide.ts";
+import { requestRefusal } from "../request-refusals.ts";
+import { cancelAll, pass } from "./advance.ts";
+import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
+import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf, setLevel } from "./jobs.ts";
+import { listKnownSets, listMembers, membersMax, servicesOf, type KnownSet, type Member, type Scope } from "./scope.ts";
+
+type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
+type ScopedCommand = { readonly id: string; readonly service?: string };
+
+export const backupSetRules = [
+  BackUpApplication.decidedBy(withMembers(decideBackup)),
+  RestoreApplication.decidedBy(withMembers(decideRestore)),
+  AcceptPartialRestore.decidedBy(withMembers(decideAcceptance)),
+];
+
+const scopeOf = ({ id, service }: ScopedCommand): Scope => ({ application: id, service });
+const nameOf = (world: World, { application, service }: Scope): string =>
+  service === undefined ? application : fullNameOf(world, service);
+
+/** Another tenant's application gets the same answer as one that does not exist. */
+export function unknownScopeRefusal(world: World, caller: Pick<Identity, "name">, scope: Scope): Rejection | null {
+  const all = servicesOf(world, scope);
+  if (all.length > 0 && all.every(({ row }) => sees(caller, row.tenant))) return null;
+  const what = scope.service === undefined ? "application" : `service ${scope.service} in`;
+  return reject("not_found", `there is no ${what} ${scope.application}`, "see: aether app list");
+}
+
+function withMembers<C extends ScopedCommand>(rule: Rule<C>) {
+  return (world: World, command: C, context: DecideContext): Decision => {
+    const scope = scopeOf(command);
+    const refusal = unknownScopeRefusal(world, context.actor, scope) ?? actorRefusal(world, context);
+    if (refusal !== null) return refusal;
+    if (featureLevelOf(world) < setLevel)
+      return reject("feature_level", `this needs feature level ${setLevel}`, "see: aether cluster upgrade --help");
+    const name = nameOf(world, scope);
+    const { members, leftOut } = listMembers(world, scope);
+    if (members.length > membersMax)
+      return reject("too_large", `${name} has more than ${membersMax} volumes`, "name one service at a time");
+    if (members.length > 0) return rule(world, command, context, members);
+    if (leftOut.length === 0) return reject("conflict", `${name} has no volume`, "see: aether volume list");
+    return reject(
+      "conflict",
+      `no volume of ${name} has a repository`,
+      "add [backup] with repository and password to its blueprint",
+    );
+  };
+}
+
+function decideBackup(world: World, command: ScopedCommand, context: DecideContext, members: readonly Member[]): Decision {
+  const name = nameOf(world, scopeOf(command));
+  const unfit = explainUnfit(world, members);
+  if (unfit !== null)
+    return reject(
+      "conflict",
+      `${name} cannot be backed up as a whole: ${unfit}`,
+      "for one volume: aether volume backup create ID",
+    );
+  const [open] = listOpenSetJobs(world, members);
+  if (open !== undefined) return busyRefusal(name, open);
+  if (findHoldOn(world, members) !== undefined)
+    return reject("conflict", `the last restore of ${name} is not complete`, `see: aether app backup list ${name}`);
+  const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, { kind: "backup" }) ?? []);
+  if (refusal !== undefined) return refusal;
+  const id = setIdOf(context.bits);
+  const events = requestBackups(world, members, id, null);
+  return { events, answer: { id, jobs: events.map((event) => event.id) } };
+}
+
+function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
+  const work = replacesData(row.task) ? "restored" : "backed up";
+  return reject("conflict", `${name} is being ${work} already`, `wait, or: aether volume job cancel ${id}`);
+}
+
+function decideRestore(
+  world: World,
+  command: typeof RestoreApplication.Type,
+  context: DecideContext,
+  members: readonly Member[],
+): Decision {
+  const scope = scopeOf(command);
+  const known = listKnownSets(world, members).find(({ id }) => id === command.backup);
+  const obstacle =
+    (command.undo === true ? null : backupRefusal(world, scope, known, command.backup)) ?? restoreRefusal(world, scope, members);
+  if (obstacle !== null) return obstacle;
+
+  const taskOf = (volume: string): JobTask =>
+    command.undo === true
+      ? { kind: "rollback", name: keptSnapshotName(command.backup) }
+      : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
+  const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
+  if (refusal !== undefined) return refusal;
+
+  // The restore passes the queue, and a backup that waits for its other volumes would then wait for it in turn.
+  const capturing = listOpenSetJobs(world, members).filter(
+    ({ row }) => row.set?.inStep === true && row.set.passed !== "captured",
+  );
+  const inTheWay = new Set(members.flatMap(({ volume }) => findJobsInTheWay(world, volume, taskOf(volume)).map((job) => job.id)));
+  const cancelOrders = [...inTheWay].map((job) => VolumeJobCancelOrdered.of(job, {}));
+  const id = setIdOf(context.bits);
+  const requests = members.map((member) => requestJob(world, member, { id, inStep: true }, taskOf(member.volume), null));
+  return {
+    events: [...cancelOrders, ...cancelAll(capturing), ...requests],
+    answer: { id, jobs: requests.map((event) => event.id) },
+  };
+}
+
+/** Why this set cannot be restored into the scope as it is now, or null. */
+export function backupRefusal(world: World, scope: Scope, known: KnownSet | undefined, id: string): Rejection | null {
+  const name = nameOf(world, scope);
+  if (known === undefined)
+    return reject("not_found", `no backup ${id} of ${name} is known`, `see: aether app backup list ${name} --refresh`);
+  const [missing] = known.missing;
+  if (missing !== undefined)
+    return reject(
+      "conflict",
+      `backup ${id} lacks ${missing}`,
+      `choose a whole one, or name a service: aether app backup list ${name}`,
+    );
+  const [resized] = known.resized;
+  if (resized === undefined) return null;
+  const [service, instances] = resized;
+  const serviceName = fullNameOf(world, service);
+  return reject(
+    "conflict",
+    `backup ${id} is of ${instances} instances of ${serviceName}, which has another number now`,
+    `first: aether app scale ${serviceName} --instances ${instances}`,
+  );
+}
+
+/** Why nothing can be restored into the scope now, or null. */
+export function restoreRefusal(world: World, scope: Scope, members: readonly Member[]): Rejection | null {
+  const name = nameOf(world, scope);
+  const restoring = listOpenSetJobs(world, members).find(({ row }) => replacesData(row.task));
+  if (restoring !== undefined) return busyRefusal(name, restoring);
+  // A deployment would take the stopped instances for a failure of its release.
+  const [deployment] = servicesOf(world, scope).flatMap(({ id }) => deploymentsOf(world, id, "open"));
+  if (deployment !== undefined)
+    return reject(
+      "conflict",
+      `deployment ${deployment.id} is ${deployment.row.state}`,
+      `wait for it, or: aether app cancel ${name}`,
+    );
+  return leftoverRefusal(world, members) ?? narrowerRefusal(world, scope, members);
+}
+
+/** An instance that is added later would start on this data, which is newer than that of all others. */
+function leftoverRefusal(world: World, members: readonly Member[]): Rejection | null {
+  const firstOfEach = members.filter(({ volume, owner }) => owner !== undefined && slotOf(volume) === "0");
+  for (const { volume, owner } of firstOfEach) {
+    const ending = volume.slice(parentOf(volume).length);
+    const leftover = world
+      .by(volumes, "workload", workloadOfVolume(world, volume))
+      .find(
+        ({ id, row }) =>
+          id.endsWith(ending) && row.wanted === "kept" && row.used && Number(slotOf(id)) >= (owner?.instances ?? 0),
+      );
+    if (leftover !== undefined)
+      return reject(
+        "conflict",
+        `${leftover.id} is left from an instance that was scaled away, and would bring its unrestored data back`,
+        `first: aether volume remove ${leftover.id}`,
+      );
+  }
+  return null;
+}
+
+/** A restore ends the hold of one that has failed part-way, so it must replace all that this one was to replace. */
+function narrowerRefusal(world: World, scope: Scope, members: readonly Member[]): Rejection | null {
+  const hold = findHoldOn(world, members);
+  if (hold === undefined) return null;
+  const idsOf = (some: readonly Member[]) => new Set(some.map(({ volume }) => volume));
+  const present = idsOf(listMembers(world, { application: scope.application }).members);
+  const replaced = idsOf(members);
+  const other = jobsOfSet(world, hold).find(({ row }) => present.has(row.volume) && !replaced.has(row.volume));
+  if (other === undefined) return null;
+  const message = `a restore that has failed part-way also had ${other.row.volume}`;
+  return reject("conflict", message, `restore all: aether app restore ${scope.application}`);
+}
+
+/** The hold is also found by its workload, since the volume that the restore has failed on may have left the blueprint. */
+function decideAcceptance(world: World, command: ScopedCommand, _context: DecideContext, members: readonly Member[]): Decision {
+  const holds = members.flatMap(({ volume }) => findSetHold(world, workloadOfVolume(world, volume), [volume]) ?? []);
+  const oneOfEachSet = new Map(holds.map((job) => [job.row.requested.index, job]));
+  const jobs = [...oneOfEachSet.values()].flatMap((job) => jobsOfSet(world, job));
+  const open = jobs.find(({ row }) => isOpen(row));
+  if (open !== undefined) return busyRefusal(nameOf(world, scopeOf(command)), open);
+  return jobs.length === 0 ? nothing : { events: pass(jobs, "ended") };
+}

@@ -1,0 +1,106 @@
+/** The jobs of a set: their requests, and what they ask of the queue. The steps of a set are in advance.ts. */
+import { agentLevelOf } from "../../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../../kernel/event.ts";
+import type { World } from "../../../kernel/world.ts";
+import { isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
+import { isResponding, workloadOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
+import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
+import { slotOf } from "../../../workloads/spec/storage.ts";
+import { VolumeJobRequested } from "../../job/events.ts";
+import type { JobTask } from "../../job/shapes.ts";
+import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob } from "../../job/state.ts";
+import { specOfVolume } from "../../volume/replicas.ts";
+import { volumes } from "../../volume/state.ts";
+import { resolveBackupPolicy } from "../target.ts";
+import { membersMax, type Member } from "./scope.ts";
+
+export const setLevel = 7;
+
+/** `bits` are random. The set's id is also the end of the id of each of its jobs. */
+export const setIdOf = (bits: string): string => bits.slice(0, 8);
+
+export function requestBackups(
+  world: World,
+  members: readonly Member[],
+  id: string,
+  dueAt: number | null,
+): readonly DomainEvent[] {
+  const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
+  return members.map((member) => {
+    const inStep = paused.length > 1 && paused.includes(member);
+    return requestJob(world, member, { id, inStep }, { kind: "backup" }, dueAt);
+  });
+}
+
+export function requestJob(
+  world: World,
+  { volume, owner }: Member,
+  { id, inStep }: { readonly id: string; readonly inStep: boolean },
+  task: JobTask,
+  dueAt: number | null,
+): DomainEvent {
+  const workload = isApplicationVolume(world, volume) ? {} : { workload: workloadOfVolume(world, volume) };
+  const set = { id, instances: owner?.instances ?? 0, inStep, ...workload };
+  return VolumeJobRequested.of(`${volume}.${id}`, { task, tenant: specOfVolume(world, volume)?.tenant ?? null, dueAt, set });
+}
+
+/** Why no set of these volumes can be backed up now, or null. */
+export function explainUnfit(world: World, members: readonly Member[]): string | null {
+  if (featureLevelOf(world) < setLevel) return `that needs feature level ${setLevel}`;
+  if (members.length > membersMax) return `a backup has at most ${membersMax} volumes`;
+  for (const { volume } of members) {
+    const row = world.get(volumes, volume)?.row;
+    if (row?.wanted !== "kept" || !row.used) return `${volume} has no data yet`;
+    if (!isResponding(world, row.node)) return `${volume} is on ${row.node}, which does not answer`;
+    if (agentLevelOf(world, row.node) < setLevel) return `the agent of ${row.node} is older than 0.7.0`;
+  }
+  return null;
+}
+
+/** The volume may have moved since the request. An older agent would neither wait for the other jobs nor mark the backup. */
+export function findSetAgentFault(world: World, { row }: VolumeJob, node: string): string | null {
+  const isTooOld = row.set !== undefined && row.task.kind === "backup" && agentLevelOf(world, node) < setLevel;
+  return isTooOld ? `the agent of ${node} is older than 0.7.0` : null;
+}
+
+/** The open jobs of sets on the members' instances. Two sets at once could wait for each other, since an instance's jobs take turns. */
+export function listOpenSetJobs(world: World, members: readonly Member[]): readonly VolumeJob[] {
+  const instances = new Set(members.map(({ volume }) => parentOf(volume)));
+  return [...instances]
+    .flatMap((instance) => world.by(volumeJobs, "instance", instance))
+    .filter(({ row }) => row.set !== undefined);
+}
+
+/** A job of a restore that keeps the instances of one of these volumes from starting. */
+export const findHoldOn = (world: World, members: readonly Member[]): VolumeJob | undefined =>
+  findSetHold(
+    world,
+    null,
+    members.map(({ volume }) => volume),
+  );
+
+/** The jobs that pass the set's steps together with this one, itself included. None for a job that goes alone. */
+export const listInStep = (world: World, job: VolumeJob): readonly VolumeJob[] =>
+  job.row.set?.inStep === true ? jobsOfSet(world, job).filter(({ row }) => row.set?.inStep === true) : [];
+
+export const areInStep = (one: VolumeJob, other: VolumeJob): boolean =>
+  one.row.set?.inStep === true && other.row.set?.inStep === true && one.row.requested.index === other.row.requested.index;
+
+/** Backups in step run at once, so only the first of an instance's has the hooks. An application's volume has them in its lead's first instance. */
+export function withHooksOnce(world: World, job: VolumeJob, policy: BackupPolicy): BackupPolicy {
+  const hookInstance = ({ row: { volume } }: VolumeJob): string =>
+    `${workloadOfVolume(world, volume)}.${isApplicationVolume(world, volume) ? "0" : slotOf(volume)}`;
+  const first = listInStep(world, job).find((each) => hookInstance(each) === hookInstance(job));
+  if (job.row.task.kind !== "backup" || first === undefined || first.id === job.id) return policy;
+  const { before: _before, after: _after, ...withoutHooks } = policy;
+  return withoutHooks;
+}
+
+/** Leaves out the backups that have succeeded in place of a scheduled set's, because they would hide its failure. */
+export function withoutStandIns(jobs: readonly VolumeJob[]): readonly VolumeJob[] {
+  const dueTimes = new Set(jobs.flatMap(({ row }) => (row.set !== undefined && !isOpen(row) ? (row.dueAt ?? []) : [])));
+  const isStandIn = ({ row }: VolumeJob): boolean =>
+    row.set === undefined && row.task.kind === "backup" && row.state === "succeeded" && dueTimes.has(row.dueAt ?? -1);
+  return jobs.filter((job) => !isStandIn(job));
+}

@@ -1,0 +1,119 @@
+import * as Schema from "effect/Schema";
+import type { Rejection } from "../../../kernel/command.ts";
+import { consistency, named, Written, writtenWith } from "../../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../../kernel/route.ts";
+import { sees } from "../../../kernel/tenancy.ts";
+import type { World } from "../../../kernel/world.ts";
+import { jobsOfSet, volumeJobs } from "../../job/state.ts";
+import { noJob } from "../decide.ts";
+import { planRestore } from "../replaced-data.ts";
+import { JobShown } from "../shapes.ts";
+import { showJob } from "../show.ts";
+import { listSnapshots } from "../target.ts";
+import { AcceptPartialRestore, BackUpApplication, RestoreApplication, restoreFields, scopeFields } from "./commands.ts";
+import { backupRefusal, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
+import { findHoldOn } from "./jobs.ts";
+import { listKnownSets, listMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
+import { SetsShown, type SetShown } from "./shapes.ts";
+
+const params = { name: Schema.String };
+const read = { method: "GET", roles: readers, tenants: "own" } as const;
+const write = { method: "POST", roles: ["operator"], tenants: "own", params } as const;
+const requested = writtenWith({ id: Schema.String, jobs: Schema.Array(Schema.String) });
+
+export const backupSetRoutes = routeGroup("applicationBackups", "Backups and restores of all volumes of an application.", {
+  list: route({
+    ...read,
+    path: "/v1/applications/{name}/backups",
+    summary: "The backups of an application, or of its service with the id `service`",
+    params,
+    query: { ...consistency, service: Schema.optionalKey(Schema.String) },
+    success: SetsShown,
+    read: (world, { params: { name }, query: { service }, caller }) => {
+      const scope = { application: name, service };
+      return unknownScopeRefusal(world, caller, scope) ?? showSets(world, scope);
+    },
+  }),
+  create: route({
+    ...write,
+    path: "/v1/applications/{name}/backups",
+    summary: "Back up all volumes of an application, or of one service, together",
+    description: "`answer.jobs` has a job for each volume.",
+    payload: Schema.Struct(scopeFields),
+    success: requested,
+    command: (_world, request) => BackUpApplication.unparsed(request.params.name, request.payload),
+  }),
+  restore: route({
+    ...write,
+    path: "/v1/applications/{name}/restore",
+    summary: "Stop the instances, restore all their volumes, and start them",
+    description: "With `undo`, `backup` is the id of a restore, and the volumes go back to what that has replaced.",
+    payload: Schema.Struct(restoreFields),
+    success: requested,
+    command: (_world, request) => RestoreApplication.unparsed(request.params.name, request.payload),
+  }),
+  accept: route({
+    ...write,
+    path: "/v1/applications/{name}/restore/accept",
+    summary: "Let the instances start although a restore has failed part-way",
+    payload: Schema.Struct(scopeFields),
+    success: Written,
+    command: (_world, request) => AcceptPartialRestore.unparsed(request.params.name, request.payload),
+  }),
+  jobs: route({
+    ...read,
+    path: "/v1/volume-jobs/{id}/set",
+    summary: "A job on a volume, and those that were requested together with it",
+    params: { id: Schema.String },
+    query: consistency,
+    success: named("VolumeJobSet", Schema.Struct({ jobs: Schema.Array(JobShown) })),
+    read: (world, { params: { id }, caller }) => {
+      const job = world.get(volumeJobs, id);
+      if (job === undefined || !sees(caller, job.row.tenant)) return noJob(id);
+      return { jobs: (job.row.set === undefined ? [job] : jobsOfSet(world, job)).map((each) => showJob(world, each)) };
+    },
+  }),
+});
+
+export function showSets(world: World, scope: Scope): SetsShown {
+  const { members, leftOut } = listMembers(world, scope);
+  const hold = findHoldOn(world, members);
+  return {
+    volumes: members.map(({ volume }) => {
+      const restorePlan = planRestore(world, volume);
+      return { volume, ...(restorePlan && { restorePlan }) };
+    }),
+    leftOut,
+    backups: listKnownSets(world, members).map((known) => showSet(world, scope, known)),
+    undo: findUndo(world, members),
+    restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
+    obstacle: showObstacle(restoreRefusal(world, scope, members)),
+  };
+}
+
+function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
+  const { id, at, missing } = known;
+  const backups = [...known.backups.values()];
+  const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
+  return {
+    id,
+    at,
+    bytes: backups.some(({ bytes }) => bytes === null) ? null : backups.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0),
+    oneMoment: isAlone || backups.every(({ set }) => set?.inStep === true),
+    volumes: Array.from(known.backups, ([volume, backup]) => ({ volume, backup: backup.id, consistency: backup.consistency })),
+    missing,
+    obstacle: showObstacle(backupRefusal(world, scope, known, id)),
+  };
+}
+
+const showObstacle = (refusal: Rejection | null): SetShown["obstacle"] =>
+  refusal && { message: refusal.message, hint: refusal.hint ?? "" };
+
+/** The jobs of one restore give their snapshots the same name, which ends in the restore's id. */
+function findUndo(world: World, members: readonly Member[]): SetsShown["undo"] {
+  const [first = [], ...others] = members.map(({ volume }) =>
+    listSnapshots(world, volume).filter(({ keptUntil }) => keptUntil !== undefined),
+  );
+  const common = first.findLast(({ name }) => others.every((snapshots) => snapshots.some((each) => each.name === name)));
+  return common === undefined ? null : { id: common.name.slice(-8), at: common.at };
+}

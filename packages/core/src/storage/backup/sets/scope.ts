@@ -1,0 +1,122 @@
+/**
+ * The volumes that a set of an application, or of one of its services, consists of, and the sets that their catalogs know
+ * (docs/internals/storage/backup-sets.md). A set is no row: it is the backups that carry its id.
+ */
+import { services, type Service } from "../../../delivery/application/state.ts";
+import type { World } from "../../../kernel/world.ts";
+import { applicationOfSpec, isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
+import type { Workload } from "../../../workloads/scheduler/instances.ts";
+import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts";
+import { workloads } from "../../../workloads/workload/state.ts";
+import { isRemoved } from "../../../workloads/workload/transitions.ts";
+import type { Backup } from "../../job/shapes.ts";
+import { specOfVolume } from "../../volume/replicas.ts";
+import { volumes } from "../../volume/state.ts";
+import { catalogOf } from "../state.ts";
+import { declarationOf, resolveBackupPolicy } from "../target.ts";
+
+export interface Scope {
+  readonly application: string;
+  /** The id of one of its services. */
+  readonly service?: string | undefined;
+}
+
+export interface Member {
+  readonly volume: string;
+  /** The service of one of whose instances this is the own volume. Undefined for a volume of the application, and for a job's. */
+  readonly owner?: { readonly service: string; readonly instances: number };
+}
+
+/** What the catalogs of a scope's members know of one set. */
+export interface KnownSet {
+  readonly id: string;
+  readonly at: number;
+  readonly backups: ReadonlyMap<string, Backup>;
+  /** The members that it should have a backup of, and has none. A set without such members is *whole*. */
+  readonly missing: readonly string[];
+  /** The services that had another number of instances then, with that number. */
+  readonly resized: ReadonlyMap<string, number>;
+}
+
+/** One entry of the log requests the jobs of all. */
+export const membersMax = 200;
+
+export const servicesOf = (world: World, { application, service }: Scope): readonly Service[] =>
+  world.by(services, "application", application).filter(({ id, row }) => !row.removing && id === (service ?? id));
+
+/** `leftOut`: the volumes that no backup policy covers, and the disks of machines. */
+export function listMembers(
+  world: World,
+  scope: Scope,
+): { readonly members: readonly Member[]; readonly leftOut: readonly string[] } {
+  const ofServices = servicesOf(world, scope).flatMap((service) =>
+    world.by(workloads, "service", service.id).flatMap((workload) => volumesOfRelease(world, service, workload)),
+  );
+  const jobs = scope.service === undefined ? world.by(workloads, "application", scope.application) : [];
+  const all = [...ofServices, ...jobs.flatMap((job) => volumesOfJob(world, job))];
+  const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
+  const { members = [], leftOut = [] } = Object.groupBy(distinct, ({ volume }) =>
+    isCovered(world, volume) ? "members" : "leftOut",
+  );
+  return { members, leftOut: leftOut.map(({ volume }) => volume) };
+}
+
+function volumesOfRelease(world: World, service: Service, { id, row }: Workload): readonly Member[] {
+  if (isRemoved(row.wanted)) return [];
+  const owner = { service: service.id, instances: service.row.total };
+  return row.spec.template.volumes.flatMap((entry): readonly Member[] => {
+    if (isReader(entry)) return [];
+    const first = volumeIdOf(id, "0", entry);
+    if (isApplicationVolume(world, first)) return [{ volume: first }];
+    return Array.from({ length: owner.instances }, (_, slot) => ({ volume: volumeIdOf(id, String(slot), entry), owner }));
+  });
+}
+
+/** A job that has never run has no data. */
+function volumesOfJob(world: World, { id, row }: Workload): readonly Member[] {
+  if (isRemoved(row.wanted)) return [];
+  const ids = row.spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(id, "0", entry)));
+  return ids.flatMap((volume) => (world.get(volumes, volume)?.row.used === true ? { volume } : []));
+}
+
+function isCovered(world: World, volume: string): boolean {
+  if (specOfVolume(world, volume)?.template.kind === "vm") return false;
+  const policy = resolveBackupPolicy(world, volume);
+  return policy.repository !== undefined && policy.volumes?.includes(declarationOf(world, volume)?.name ?? "") !== false;
+}
+
+/** The narrowest scope that has the volume, or undefined if no application has it. */
+export function scopeOfVolume(world: World, volume: string): Scope | undefined {
+  const spec = specOfVolume(world, volume);
+  const application = spec && applicationOfSpec(world, spec);
+  return application === undefined ? undefined : { application, service: spec?.service };
+}
+
+/** Oldest first. */
+export function listKnownSets(world: World, members: readonly Member[]): readonly KnownSet[] {
+  const labelled = members.flatMap((member) => {
+    const { location, backups } = catalogOf(world, member.volume);
+    const isPresentRepository = location === resolveBackupPolicy(world, member.volume).repository?.location;
+    return isPresentRepository
+      ? backups.flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set }))
+      : [];
+  });
+  const sets = Array.from(
+    Map.groupBy(labelled, ({ id }) => id),
+    ([id, parts]): KnownSet => {
+      const backups = new Map(parts.map(({ member, backup }) => [member.volume, backup]));
+      const resized = new Map(
+        parts.flatMap(({ member: { owner }, instances }) =>
+          owner === undefined || owner.instances === instances ? [] : [[owner.service, instances] as const],
+        ),
+      );
+      const isAddedSince = ({ volume, owner }: Member): boolean =>
+        Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
+      const missing = members
+        .filter((member) => !backups.has(member.volume) && !isAddedSince(member))
+        .map(({ volume }) => volume);
+      return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };
+    },
+  );
+  return sets.toSorted((a, b) => a.at - b.at);
+}

@@ -1,0 +1,45 @@
+/** Sets as the API shows them. */
+import * as Schema from "effect/Schema";
+import { Count, named } from "../../../kernel/route-shapes.ts";
+import { Consistency } from "../../job/shapes.ts";
+import { JobShown, RestorePlan } from "../shapes.ts";
+
+const Text = Schema.String;
+const Obstacle = Schema.NullOr(Schema.Struct({ message: Text, hint: Text }));
+
+export const SetShown = named(
+  "ApplicationBackup",
+  Schema.Struct({
+    id: Text,
+    at: Count,
+    /** Null if the size of one volume's backup is not known. */
+    bytes: Schema.NullOr(Count),
+    /** Whether all its volumes hold the same moment. */
+    oneMoment: Schema.Boolean,
+    volumes: Schema.Array(Schema.Struct({ volume: Text, backup: Text, consistency: Consistency })),
+    /** The volumes that it lacks. Only a backup that lacks none can be restored. */
+    missing: Schema.Array(Text),
+    /** Why it cannot be restored as things are. */
+    obstacle: Obstacle,
+  }),
+);
+export type SetShown = typeof SetShown.Type;
+
+export const SetsShown = named(
+  "ApplicationBackups",
+  Schema.Struct({
+    /** Those that a backup takes, each with what a restore would replace. */
+    volumes: Schema.Array(Schema.Struct({ volume: Text, restorePlan: Schema.optionalKey(RestorePlan) })),
+    /** The volumes that no backup policy covers, and the disks of machines. */
+    leftOut: Schema.Array(Text),
+    /** Oldest first. */
+    backups: Schema.Array(SetShown),
+    /** The last restore whose replaced data all volumes still have. */
+    undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count })),
+    /** The jobs of a restore that is under way, or has failed part-way. Their instances do not start. */
+    restoring: Schema.Array(JobShown),
+    /** Why nothing can be restored now. */
+    obstacle: Obstacle,
+  }),
+);
+export type SetsShown = typeof SetsShown.Type;

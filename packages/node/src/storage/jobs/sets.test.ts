@@ -1,0 +1,269 @@
+/** The backup and the restore of a whole application, with the real controllers, and nodes that report what the test says. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
+import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
+import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { describe, expect, it } from "vitest";
+import { Site } from "../../delivery/deployments/testing/site.ts";
+import { ask, report, shown } from "./testing/job-market.ts";
+
+const blueprint = (backup = "") => `
+[backup]
+repository = "/backups"
+password = "\${secrets:restic}"
+method = "snapshot"
+${backup}
+[[volumes]]
+name = "uploads"
+size = "1GiB"
+[[services]]
+name = "db"
+command = ["run"]
+cpu = 0.1
+instances = 2
+volumes = [{ name = "data", path = "data", size = "1GiB" }, { name = "wal", path = "wal", size = "1GiB" }]
+backup = { before = "checkpoint" }
+[[services]]
+name = "web"
+command = ["run"]
+cpu = 0.1
+volumes = [{ name = "uploads", path = "uploads" }]
+`;
+const all = "db ×2, web ×1";
+
+class Shop extends Site {
+  #backups = 0;
+
+  constructor() {
+    super();
+    const from = featureLevelOf(this.world);
+    if (from < 7) this.apply([FeatureLevelRaised.of("home", { from, level: 7 })]);
+    for (const node of ["a1", "a2"]) this.reportAgent(node, { level: 7 });
+  }
+
+  open(kind: string): readonly VolumeJob[] {
+    return [...this.world.all(volumeJobs)].filter(({ row }) => isOpen(row) && row.task.kind === kind);
+  }
+
+  sets(service?: string) {
+    return showSets(this.world, { application: "shop", service });
+  }
+
+  async reportAll(jobs: readonly VolumeJob[], state: object): Promise<void> {
+    for (const { id } of jobs) await report(this, id, state);
+  }
+
+  /** One after the other, since each may be making the repository. */
+  async prepare(): Promise<void> {
+    for (;;) {
+      const job = this.open("backup").find(({ row }) => row.order !== null && row.set?.reached === undefined);
+      if (job === undefined) return;
+      await report(this, job.id, { reached: "prepared" });
+    }
+  }
+
+  async upload(jobs: readonly VolumeJob[]): Promise<void> {
+    for (const { id } of jobs) {
+      const backup = { id: (++this.#backups).toString(16).padStart(8, "0"), bytes: 1, addedBytes: 1, consistency: "frozen" };
+      await report(this, id, { outcome: { backup } });
+    }
+  }
+
+  /** Resolves with the sets that each upkeep was told to keep. */
+  async finishUpkeep(): Promise<ReadonlyMap<string, readonly string[] | undefined>> {
+    const kept = new Map<string, readonly string[] | undefined>();
+    for (;;) {
+      const job = this.open("verify").find(({ row }) => row.order !== null);
+      if (job === undefined) return kept;
+      kept.set(job.row.volume, job.row.order?.keptSets);
+      await report(this, job.id, { outcome: {} });
+    }
+  }
+
+  async backUp(): Promise<string> {
+    await this.order("BackUpApplication", "shop");
+    await this.prepare();
+    await this.reportAll(this.open("backup"), { reached: "captured" });
+    await this.upload(this.open("backup"));
+    await this.finishUpkeep();
+    return this.sets().backups.at(-1)!.id;
+  }
+
+  /** Resolves with the jobs, when all are told to swap. */
+  async restoreUntilSwap(backup: string): Promise<readonly VolumeJob[]> {
+    await this.order("RestoreApplication", "shop", { backup });
+    await this.reportAll(this.open("restore"), { staged: true });
+    await this.pass(2_000);
+    return this.open("restore");
+  }
+}
+
+async function deployed(backup = ""): Promise<Shop> {
+  const site = new Shop();
+  await site.deploy(blueprint(backup));
+  await site.pass(20_000);
+  return site;
+}
+
+const passed = (jobs: readonly VolumeJob[]) => [...new Set(jobs.map(({ row }) => row.set?.passed))];
+
+describe("the backup of an application", () => {
+  it("lets no writer go on before all volumes have their snapshots, and runs an instance's hook once", async () => {
+    const site = await deployed();
+    await site.order("BackUpApplication", "shop");
+    expect(site.open("backup").filter(({ row }) => row.order !== null)).toHaveLength(1);
+    await site.prepare();
+    const [last, ...others] = site.open("backup");
+    expect([others.length, passed(others)]).toEqual([4, ["prepared"]]);
+    const withHook = site.open("backup").filter(({ row }) => row.order?.policy.before !== undefined);
+    expect(withHook.map(({ row }) => row.volume).toSorted()).toEqual(["db.0.data", "db.1.data"]);
+
+    await site.reportAll(others, { reached: "captured" });
+    expect(passed(site.open("backup"))).toEqual(["prepared"]);
+    await report(site, last!.id, { reached: "captured" });
+    expect(passed(site.open("backup"))).toEqual(["captured"]);
+    await site.upload(site.open("backup"));
+    expect(site.sets().backups).toMatchObject([{ volumes: { length: 5 }, missing: [], oneMoment: true, obstacle: null }]);
+  });
+
+  it("is not whole if one volume fails, and cannot be restored then", async () => {
+    const site = await deployed();
+    await site.order("BackUpApplication", "shop");
+    await site.prepare();
+    await site.reportAll(site.open("backup"), { reached: "captured" });
+    await site.upload(site.open("backup").filter(({ row }) => row.volume !== "db.1.wal"));
+    await site.reportAll(site.open("backup"), { outcome: { fault: "a disk is full" } });
+    const { id, missing } = site.sets().backups[0]!;
+    expect(missing).toEqual(["db.1.wal"]);
+    expect(site.refusal({ type: "RestoreApplication", id: "shop", backup: id })).toContain("lacks db.1.wal");
+    expect(site.sets("web").backups).toMatchObject([{ id, missing: [] }]);
+  });
+
+  it("is one set at each due time; if that breaks, each volume is backed up alone, and the alert stays", async () => {
+    const site = await deployed('schedule = "*/5 * * * *"');
+    await site.pass(300_000);
+    await site.prepare();
+    const jobs = site.open("backup");
+    expect([jobs.length, new Set(jobs.map(({ row }) => row.set?.id)).size, passed(jobs)]).toEqual([5, 1, ["prepared"]]);
+
+    await report(site, jobs[0]!.id, { outcome: { fault: "it cannot be frozen" } });
+    expect(shown(site, jobs[1]!.id).outcome.fault).toContain(`${jobs[0]!.row.volume} has failed: it cannot be frozen`);
+    expect(site.open("backup").map(({ row }) => row.set)).toEqual(Array.from({ length: 5 }));
+    await site.upload(site.open("backup").filter(({ row }) => row.order !== null));
+    const backedUp = jobs.find(({ row }) => site.open("backup").every((job) => job.row.volume !== row.volume))!;
+    const check = volumeBackupFailing.check as (row: unknown, id: string, world: unknown) => unknown;
+    expect(check({}, backedUp.row.volume, site.world)).not.toBeNull();
+  });
+
+  it("stays whole while newer backups of one volume push that volume's others out", async () => {
+    const site = await deployed("keep_last = 1");
+    await site.backUp();
+    const newest = await site.backUp();
+    await ask(site, { kind: "backup" }, "db.1.wal");
+    await site.upload(site.open("backup"));
+    expect(await site.finishUpkeep()).toEqual(new Map([["db.1.wal", [newest]]]));
+  });
+
+  it("is refused while a node is silent, and given up when one falls silent", async () => {
+    const site = await deployed();
+    await site.order("BackUpApplication", "shop");
+    await site.prepare();
+    await site.contact(site.world.get(volumes, "db.0.data")!.row.node, "suspected");
+    expect(site.open("backup")).toEqual([]);
+    expect(site.refusal({ type: "BackUpApplication", id: "shop" })).toContain("does not answer");
+  });
+});
+
+describe("the restore of an application", () => {
+  it("stops nothing until all data is staged, and starts nothing until all is swapped, also under a new leader", async () => {
+    const site = await deployed();
+    await site.order("RestoreApplication", "shop", { backup: await site.backUp() });
+    const [last, ...others] = site.open("restore");
+    await site.reportAll(others, { staged: true });
+    expect([others.length, site.running()]).toEqual([4, all]);
+
+    site.changeLeader();
+    await report(site, last!.id, { staged: true });
+    await site.pass(2_000);
+    expect([site.running(), site.open("restore").filter(({ row }) => row.state === "swapping").length]).toEqual(["", 5]);
+    await site.reportAll(others, { outcome: {} });
+    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    await site.pass(10_000);
+    expect(site.running()).toBe("");
+    await report(site, last!.id, { outcome: {} });
+    await site.pass(3_000);
+    expect(site.running()).toBe("db ×3, web ×1");
+  });
+
+  it("changes nothing if one volume fails before the swap", async () => {
+    const site = await deployed();
+    await site.order("RestoreApplication", "shop", { backup: await site.backUp() });
+    const [last, ...others] = site.open("restore");
+    await site.reportAll(others, { staged: true });
+    await report(site, last!.id, { outcome: { fault: "a disk is full" } });
+    expect([site.running(), site.events("VolumeJobSwapOrdered"), site.open("restore"), site.sets().restoring]).toEqual([
+      all,
+      [],
+      [],
+      [],
+    ]);
+  });
+
+  it.for(["restored again", "accepted"])("keeps all stopped after a failed swap, until it is %s", async (way) => {
+    const site = await deployed();
+    const backup = await site.backUp();
+    const [last, ...others] = await site.restoreUntilSwap(backup);
+    await site.reportAll(others, { outcome: {} });
+    await report(site, last!.id, { outcome: { fault: "an I/O error" } });
+    await site.pass(30_000);
+    expect([site.running(), site.why("web")?.join()]).toEqual(["", expect.stringContaining("aether app backup list shop")]);
+    expect(site.refusal({ type: "RestoreApplication", id: "shop", service: "web", backup })).toContain("also had db.");
+
+    if (way === "accepted") await site.order("AcceptPartialRestore", "shop");
+    else await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
+    await site.pass(3_000);
+    expect(site.running()).toBe(all);
+  });
+
+  it("leads from another number of instances to the backup's, step by step", async () => {
+    const site = await deployed();
+    const restore = { type: "RestoreApplication", id: "shop", backup: await site.backUp() };
+    const hint = (): string | undefined => {
+      const answer = site.try(restore);
+      return answer.ok ? "accepted" : answer.rejection.hint;
+    };
+    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    await site.pass(5_000);
+    expect(hint()).toBe("first: aether app scale shop/db --instances 2");
+    await site.order("ScaleService", "db", { total: 2, cause: "a test" });
+    await site.pass(5_000);
+    expect(hint()).toMatch(/^first: aether volume remove db\.2\./);
+    for (const volume of ["db.2.data", "db.2.wal"]) await site.order("DeleteVolume", volume);
+    expect(hint()).toBe("accepted");
+  });
+
+  it("puts the volumes of a dead node's instance on one node, and stops the others only when that node is fenced", async () => {
+    const site = await deployed();
+    const backup = await site.backUp();
+    site.join("a3");
+    site.reportAgent("a3", { level: 7 });
+    const dead = site.world.get(volumes, "db.0.data")!.row.node;
+    await site.contact(dead, "lost");
+    const before = site.running();
+    await site.order("RestoreApplication", "shop", { backup });
+    await site.pass(12_000);
+    const nodes = new Map(site.open("restore").map(({ row }) => [row.volume, row.node]));
+    expect(nodes.get("db.0.wal")).toBe(nodes.get("db.0.data"));
+    expect([null, dead]).not.toContain(nodes.get("db.0.data"));
+    await site.reportAll(site.open("restore"), { staged: true });
+    expect(site.running()).toBe(before);
+    expect(
+      site
+        .open("restore")
+        .map(({ id }) => shown(site, id).waiting)
+        .join(),
+    ).toContain(`aether fence start ${dead}`);
+  });
+});
