@@ -112,7 +112,7 @@ function withoutServers(work: () => void): void {
       : { "/etc/postgresql-common/createcluster.d/aether-ci.conf": "create_main_cluster = false\n" }),
   }).filter(([path]) => !existsSync(path));
   if (existsSync("/run/systemd/system"))
-    for (const server of listMissing(["nginx", "redis-server"])) attempt("systemctl", ["mask", server]);
+    for (const server of listMissing(["nginx", "redis-server", "php8.2-fpm"])) attempt("systemctl", ["mask", server]);
   try {
     for (const [path, text] of files) {
       mkdirSync(dirname(path), { recursive: true });

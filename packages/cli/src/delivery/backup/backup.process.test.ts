@@ -88,11 +88,11 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     await aether("cluster scale --agents 2");
     await aether(`secret set backup/password @${at("password")}`);
     await aether(`deploy ${at("blueprint.toml")}`);
-    await expect.poll(turn, patiently).toBeGreaterThan(10);
   }, 200_000);
   afterAll(() => operator.dispose());
 
   it("fails as a whole if one instance's hook fails, and the instances go on", async () => {
+    await expect.poll(turn, patiently).toBeGreaterThan(10);
     writeFileSync(at("refuse-1"), "");
     expect(await aether("app backup create ring", exit.failed)).toMatch(/count\.1\.left has failed: the before hook exited/);
     rmSync(at("refuse-1"));

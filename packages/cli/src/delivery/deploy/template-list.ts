@@ -11,4 +11,5 @@ export const defaultTemplate = "hello";
 
 export const templates: Readonly<Record<string, Template>> = {
   hello: { about: "a web server" },
+  wordpress: { about: "a WordPress site with MariaDB, php-fpm and nginx", tutorial: "docs/start/run-wordpress.md" },
 };
