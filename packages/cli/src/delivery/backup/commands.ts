@@ -10,7 +10,8 @@ export const backupCommands: readonly CommandSpec[] = [
     path: ["app", "backup", "create"],
     summary: "Back up all volumes of an application or a service together",
     about:
-      '[backup] in the blueprint names the repository. With method = "snapshot", all\nvolumes hold the same moment. If one volume fails, the backup fails.',
+      '[backup] in the blueprint names the repository. With method = "snapshot", all\n' +
+      "volumes hold the same moment. If one volume fails, the backup fails.",
     examples: [
       { line: "aether app backup create shop", about: "the whole application" },
       { line: "aether app backup create shop/db", about: "all instances of one service" },
@@ -39,7 +40,8 @@ export const backupCommands: readonly CommandSpec[] = [
     path: ["app", "restore"],
     summary: "Restore all volumes of an application or a service",
     about:
-      "The instances run until all data is ready. Then all stop, all data is swapped,\nand all start. See docs/guides/storage/application-backups.md.",
+      "The instances run until all data is ready. Then all stop, all data is swapped,\n" +
+      "and all start. See docs/guides/storage/application-backups.md.",
     examples: [
       { line: "aether app restore shop", about: "the newest whole backup; asks first" },
       { line: "aether app restore shop/db --at '2h ago'", about: "one service" },

@@ -1,4 +1,4 @@
-/** `aether init`: writes the files of a template. The default one runs on any node, because an agent offers its own Node.js binary to its processes. */
+/** `aether init`: writes the files of a template. The default one runs on any node, because agents offer their own Node.js. */
 import { lstat, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";

@@ -2,7 +2,8 @@
  * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
  * The leader asks again after each step, so a review gives only the first of these that has something to do:
  *
- * 1. Take a set of jobs to its next step (sets/advance.ts), or advance an open job, the oldest first: fail it, end its cancellation, order its swap, or order it on its node.
+ * 1. Take a set of jobs to its next step (sets/advance.ts), or advance an open job, the oldest first:
+ *    fail it, end its cancellation, order its swap, or order it on its node.
  * 2. Forget old jobs, and stale lines of the catalog.
  * 3. Remove a snapshot, if the volume's storage pool is low.
  * 4. Remove the data that a restore has replaced, once its day is over.

@@ -108,6 +108,9 @@ describe("a tenant's people", () => {
       volume: "web.0.data",
       "volume-job": "web.0.data",
       "vm-snapshot": "web.0.one",
+      BackUpApplication: "api",
+      RestoreApplication: "api",
+      AcceptPartialRestore: "api",
       AttachVolume: "disk",
       DetachVolume: "disk",
       GrowVolume: "disk",
@@ -144,6 +147,7 @@ describe("a tenant's people", () => {
       RemoveSecret: { force: true },
       SetRoutingMaintenance: { maintenance: null },
       RenameApplication: { to: "other" },
+      RestoreApplication: { backup: "5f3a9c1e" },
       RenameService: { to: "other" },
       ScaleService: { total: 2, cause: "a test" },
     };
