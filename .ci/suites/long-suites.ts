@@ -75,6 +75,21 @@ export const longSuites: readonly Suite[] = [
     covers: ["packages/node/src/agent/network", "packages/node/src/agent/workloads/runtime/container"],
   },
   {
+    name: "machine-changes",
+    about: "a machine's buses, NICs and CPU model, its disks growing, full and replicated together, and changes that wait",
+    cost: "core",
+    process: [
+      "packages/cli/src/workloads/workload/vm-changes.process.test.ts",
+      "packages/node/src/agent/workloads/runtime/vm/devices.process.test.ts",
+      "packages/node/src/storage/replication/disk-set.process.test.ts",
+    ],
+    covers: [
+      "packages/node/src/agent/workloads/runtime/vm",
+      "packages/node/src/agent/storage/replication",
+      "packages/core/src/workloads/scheduler/machine-changes.ts",
+    ],
+  },
+  {
     name: "network-machines",
     about: "a machine on the private network keeps its address and its connections through live migrations",
     cost: "core",

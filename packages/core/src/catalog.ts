@@ -272,6 +272,7 @@ const entries = [
   ["PlacementDiskReleased", { noun: "placement", times: [] }],
   ["PlacementVolumeRebound", { noun: "placement", times: [] }],
   ["PlacementCarriedOver", { noun: "placement", times: [] }],
+  ["PlacementUpdateDeferred", { noun: "placement", times: [] }],
   ["PlacementLinesKept", { noun: "placement", times: [] }],
   ["PlacementAdmitted", { noun: "placement", times: [] }],
   ["AuctionWon", { noun: "auction", times: [] }],

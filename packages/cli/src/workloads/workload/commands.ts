@@ -32,12 +32,14 @@ export const workloadCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether run web.toml", about: "and follow it until it is ready" },
       { line: "aether run web.toml --dry-run", about: "check the file; show what changes" },
+      { line: "aether run vm.toml --at-next-restart", about: "the machine runs on" },
       { line: "aether run web.toml --name web-test", about: "a second copy" },
     ],
     args: [{ name: "file", about: "the workload file; - for standard input", completion: "file" }],
     flags: [
       { name: "name", kind: "text", placeholder: "NAME", about: "instead of the name in the file" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      { name: "at-next-restart", kind: "switch", about: "a machine takes the change when you next restart it" },
       confirmVolume,
       ...following,
     ],

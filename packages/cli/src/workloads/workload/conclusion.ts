@@ -15,6 +15,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { deferredNote } from "./machine-change.ts";
 import { isCurrent, type Outcome } from "./outcome.ts";
 
 const logLines = 20;
@@ -34,6 +35,7 @@ export async function conclude(
   if (outcome.is === "stopped")
     throw new Failure(exit.rejected, `${name} is ${state}: someone stopped it`, `see: aether workload history ${name}`);
   if (outcome.is === "waiting") throw await waitingFailure(connection, workload);
+  for (const instance of workload.instances) if (instance.isUpdateDeferred === true) shell.err(`${deferredNote(instance)}\n`);
   if (call.output !== "json") shell.out(`${(await readyLines(connection, workload)).join("\n")}\n`);
 }
 

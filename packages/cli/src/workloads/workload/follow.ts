@@ -16,6 +16,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { outcomeText, readAuction } from "./auction.ts";
 import { conclude, isListening } from "./conclusion.ts";
+import { watchPowerCuts } from "./machine-change.ts";
 import { isCurrent, evaluateOutcome } from "./outcome.ts";
 
 const patienceMs = 600_000;
@@ -108,6 +109,7 @@ type Evaluate<A> = (workload: WorkloadShown, tell: (line: string) => void) => Pr
 export function watch<A>({ api, name, call, shell }: Watched, goal: string, evaluate: Evaluate<A>): Promise<A> {
   const progress = follow(shell);
   const began = performance.now();
+  let listPowerCuts: ReturnType<typeof watchPowerCuts> | undefined;
   const waiting = {
     what: `${name} is ${goal}`,
     withinMs: call.duration("timeout") ?? patienceMs,
@@ -118,7 +120,10 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, eval
     // The polling interval grows with the elapsed time, up to 1 s.
     await sleep(Math.min(1_000, (performance.now() - began) / 20));
     try {
-      return await evaluate(await readWorkload(api, name), progress.tell);
+      const workload = await readWorkload(api, name);
+      listPowerCuts ??= watchPowerCuts(workload);
+      for (const warning of listPowerCuts(workload)) progress.tell(warning);
+      return await evaluate(workload, progress.tell);
     } catch (error) {
       if (isOutage(error)) return { waiting: error.message };
       throw error;

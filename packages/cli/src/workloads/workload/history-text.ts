@@ -1,7 +1,7 @@
 /** A workload's events in words. Bookkeeping gets no line. */
 import type { AccessEvent } from "@aether/core/internal/workloads/exec/events";
 import type { AuctionEvent } from "@aether/core/internal/workloads/auction/events";
-import type { PlacementEvent } from "@aether/core/internal/workloads/placement/events";
+import type { PlacementEvent, PlacementReported } from "@aether/core/internal/workloads/placement/events";
 import type { WorkloadEvent } from "@aether/core/internal/workloads/workload/events";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { EntryAnswer } from "../../base/context/api.ts";
@@ -10,6 +10,8 @@ import { renderSteps, type Step } from "../../base/history/steps-table.ts";
 import { statusText } from "../../base/placement/text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { describeAuction, instanceOf, isDecided, outcomeText } from "./auction.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { powerCutText } from "./machine-change.ts";
 import { changedFields } from "./spec-text.ts";
 
 type Event =
@@ -34,8 +36,10 @@ const orders: Partial<Record<Event["type"], string>> = {
 export function renderHistory(entries: readonly EntryAnswer[], room: number): string {
   const rows: Step[] = [];
   let spec: WorkloadSpec | undefined;
+  const cutCounts = new Map<string, number>();
   for (const entry of entries) {
     for (const event of entry.events as readonly Event[]) {
+      if (event.type === "PlacementReported") rows.push(...listNewPowerCut(event, cutCounts).map((text) => ({ entry, text })));
       const step = fenceStepText(event, entry);
       const text = step === undefined ? formatEvent(event, entry, spec) : `fence of ${event.id}: ${step}`;
       if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
@@ -44,6 +48,13 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
     }
   }
   return renderSteps(rows, room);
+}
+
+/** Each later report of the placement repeats the count. `counts` holds the last one of each placement. */
+function listNewPowerCut({ id, state: { powerCuts } }: typeof PlacementReported.Type, counts: Map<string, number>): string[] {
+  if (powerCuts === undefined || powerCuts.count === counts.get(id)) return [];
+  counts.set(id, powerCuts.count);
+  return [powerCutText(instanceOf(id), printable(powerCuts.why))];
 }
 
 function formatEvent(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
@@ -62,6 +73,7 @@ function formatEvent(event: Event, entry: EntryAnswer, before: WorkloadSpec | un
     const why = event.because === undefined ? "its node is gone or cut off" : `${actor} confirms its host off: ${event.because}`;
     return `${instance} is abandoned: ${why}`;
   }
+  if (event.type === "PlacementUpdateDeferred") return `${instance} takes the update at its next restart`;
   if (event.type === "PlacementMigrated") return `${instance} has migrated to ${event.to}`;
   if (event.type === "PlacementMigrationFailed") return `${instance} has not migrated: ${event.why}`;
   if (event.type === "PlacementFenced") return `${instance} has ended: its node is proven off`;

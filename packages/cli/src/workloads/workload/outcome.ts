@@ -17,7 +17,7 @@ const nextAuctionMs = 17_000;
 const passing = new Set(["late", "contact", "not-asked", "preemption"]);
 
 export const isCurrent = (instance: InstanceShown, { revision, run }: WorkloadShown): boolean =>
-  instance.revision === revision && instance.run === run;
+  (instance.revision === revision || instance.isUpdateDeferred === true) && instance.run === run;
 
 export interface Start {
   /** A scheduled job was told to run now. */

@@ -1,10 +1,12 @@
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { hasStakes } from "@aether/core/internal/storage/stakes/shapes";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
-import { clientOf, once } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { readWorkload } from "../../base/placement/read.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
@@ -15,6 +17,7 @@ import { askWorkload } from "./change.ts";
 import { readWorkloadFile } from "./file.ts";
 import { listFitWarnings } from "./fit-warnings.ts";
 import { followStart } from "./follow.ts";
+import { describeMachineChange } from "./machine-change.ts";
 import { checkLocalArtifact, pinnedSpec } from "./pin.ts";
 import { previewText, unpinned } from "./preview.ts";
 import { changedFields } from "./spec-text.ts";
@@ -37,8 +40,10 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const stakes = await readStakes(api, DeclareWorkload.unparsed(name, { spec }));
     const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
+    const atNextRestart = call.switched("at-next-restart");
+    if (spec.template.kind === "vm") await announceMachineChange(api, shell, parsed.name, spec, atNextRestart);
     let written = await sendWithConsent(consent, (fields) =>
-      clientOf(api).workloads.declare(name, once({ body: { spec, ...fields } })),
+      clientOf(api).workloads.declare(name, once({ body: { spec, ...(atNextRestart && { atNextRestart }), ...fields } })),
     );
     if (!written.changed && spec.schedule === undefined) {
       const { state } = await readWorkload(api, name);
@@ -47,6 +52,12 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     if (!written.changed) shell.err(`${name} is unchanged\n`);
     await followStart(connection, name, written, call, shell);
   });
+
+async function announceMachineChange(api: Api, shell: Shell, name: string, spec: WorkloadSpec, isDeferred: boolean) {
+  if (isDeferred) await requireFeatureLevel(api, 7, "--at-next-restart");
+  const change = describeMachineChange(await orNull(readWorkload(api, name)), spec, isDeferred);
+  if (change !== undefined) shell.err(`${change.text}\n`);
+}
 
 /** Without a cluster it checks the file alone. */
 async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> {
@@ -71,8 +82,16 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
     const uploads = artifactsOf(spec.template).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeclareWorkload.unparsed(name, { spec }), uploads);
-    const words = `${previewText(spec)}\n${stakesText(stakes)}${name} ${before === null ? "would be created" : update}`;
+    const change = describeMachineChange(before, spec, call.switched("at-next-restart"));
+    const advice = change?.takesEffect === "by-restart" ? "; with --at-next-restart it runs on until you restart it" : "";
+    const effect = change === undefined ? "" : `\n${change.text}${advice}`;
+    const words = `${previewText(spec)}\n${stakesText(stakes)}${name} ${before === null ? "would be created" : update}${effect}`;
     const result = { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] };
-    printResult(call, shell, { ...result, ...(hasStakes(stakes) && { stakes }) }, words);
+    printResult(
+      call,
+      shell,
+      { ...result, ...(change && { takesEffect: change.takesEffect }), ...(hasStakes(stakes) && { stakes }) },
+      words,
+    );
   });
 }

@@ -16,6 +16,8 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { deferredNote, powerCutText } from "./machine-change.ts";
 import { formatNics } from "./nic-text.ts";
 import { factLines, specFacts } from "./spec-text.ts";
 import { withWorkloads } from "./with-workloads.ts";
@@ -132,6 +134,10 @@ function render(workload: Measured, shell: Shell, wide: boolean): string {
     ...earlier
       .slice(0, earlierShown)
       .map((one) => `earlier: ${one.name} on ${one.node}, ${momentText(one.since)}, ${statusText(one)}\n`),
+    ...instances.filter((one) => one.isUpdateDeferred === true).map((one) => `${deferredNote(one)}\n`),
+    ...[...instances, ...earlier.slice(0, earlierShown)].flatMap((one) =>
+      one.powerCuts === undefined ? [] : `${powerCutText(one.name, printable(one.powerCuts.why))}\n`,
+    ),
     unenforced.length === 0 ? "" : `limits that a node reserves but cannot enforce: ${unenforced.join(", ")}\n`,
   ];
   const table = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string =>
@@ -140,7 +146,9 @@ function render(workload: Measured, shell: Shell, wide: boolean): string {
     { title: "USED BY", cell: (one) => shownName(one.name, one.fullName), long: "cut" },
     ...usageColumns,
   ];
-  const nics = instances.flatMap((one) => (one.nic === undefined ? [] : { ...one.nic, instance: one.name }));
+  const nics = instances.flatMap((one) =>
+    [one.nic ?? [], one.furtherNics ?? []].flat().map((nic) => ({ ...nic, instance: one.name })),
+  );
   const measured = instances.filter(({ usage }) => usage !== null);
   const tables = [
     table(instanceColumns(instances, shell.paint), instances),

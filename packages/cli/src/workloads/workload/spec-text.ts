@@ -26,8 +26,16 @@ const fileText = (file: Template["image"]): string | undefined =>
   file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
 
 /** Those that a machine does not have by default. */
-const devicesText = ({ firmware, secureBoot, tpm, diskBus, nicModel, display }: NonNullable<Template["vm"]>): string =>
-  [firmware && "UEFI", secureBoot && "Secure Boot", tpm && "TPM", diskBus && "SATA", nicModel, display && "display"]
+const devicesText = ({ firmware, secureBoot, tpm, diskBus, nicModel, display, cpuModel }: NonNullable<Template["vm"]>): string =>
+  [
+    firmware && "UEFI",
+    secureBoot && "Secure Boot",
+    tpm && "TPM",
+    diskBus?.toUpperCase(),
+    nicModel,
+    display && "display",
+    cpuModel && `CPU ${cpuModel}`,
+  ]
     .filter((word) => word !== undefined)
     .join(", ");
 

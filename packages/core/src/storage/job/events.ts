@@ -13,6 +13,7 @@ import {
   SetTask,
   Fault,
   JobTask,
+  machineVolumesMax,
   Outcome,
   Progress,
   Root,
@@ -48,7 +49,7 @@ export const Terms = Schema.Struct({
   /** Snapshots to delete once the new one is taken. */
   expired: listOf(SnapshotName, snapshotsMax),
   /** Of a job on a whole machine, in the order of its `disks`; or the volume that a clone goes `into`. Feature level 6. */
-  disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), 8)),
+  disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), machineVolumesMax)),
   /** The name of the snapshot in which the node keeps the data that the job replaces. Feature level 7. */
   keepAs: Schema.optionalKey(SnapshotName),
   /** Only of an application's volume: the workload in one of whose instances the hooks run. Feature level 7. */

@@ -52,7 +52,9 @@ export const JobTask = Schema.Union([
 ]);
 export type JobTask = typeof JobTask.Type;
 
-export const Disks = listOf(VolumeId, 8);
+/** A machine's disks, and the volume for its firmware's state. */
+export const machineVolumesMax = 17;
+export const Disks = listOf(VolumeId, machineVolumesMax);
 
 /** Makes a job one on all disks of a virtual machine (docs/internals/storage/vm-snapshots.md). Feature level 6. */
 export const VmTask = Schema.Struct({

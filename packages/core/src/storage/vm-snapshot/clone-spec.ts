@@ -21,8 +21,9 @@ export function cloneSpec(source: WorkloadSpec, template: Template): WorkloadSpe
 type Machine = NonNullable<Template["vm"]>;
 
 /** cloud-init's network configuration may name the source's addresses. Without it the guest asks by DHCP. */
-const withoutAddresses = ({ networkConfig: _config, network, ...vm }: Machine): Machine => ({
+const withoutAddresses = ({ networkConfig: _config, network, mac: _mac, nics, ...vm }: Machine): Machine => ({
   ...vm,
+  ...(nics && { nics: nics.map(({ mac: _nicMac, ...nic }) => nic) }),
   ...(network && { network: { name: network.name, ...(network.address === "dhcp" && { address: "dhcp" }) } }),
 });
 
@@ -32,5 +33,7 @@ export const keysNotCloned = ({ ports, vm }: Template): readonly string[] =>
     "ports.host": ports.some(({ host }) => host !== undefined),
     "network.mac": vm?.network?.mac !== undefined,
     "network.address": (vm?.network?.address ?? "dhcp") !== "dhcp",
+    mac: vm?.mac !== undefined,
+    "nics.mac": vm?.nics?.some(({ mac }) => mac !== undefined) === true,
     "cloud_init.network_config": vm?.networkConfig !== undefined,
   }).flatMap(([key, isSet]) => (isSet ? key : []));

@@ -32,6 +32,7 @@ import { unbound, viewersOf, volumes, type Volume } from "./state.ts";
 import { roomFor } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
+import { diskSetOf, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import {
@@ -140,7 +141,8 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
   const refusal = promotionRefusal(world, volume);
   if (refusal !== null) return refusal;
   const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
-  if (lossMs <= acceptedLossMs) return { events: [promotionOrder(world, volume, lossMs)] };
+  const disks = diskSetOf(world, volume).filter((disk) => disk.row.promotion === null && promotionRefusal(world, disk) === null);
+  if (lossMs <= acceptedLossMs) return { events: disks.map((disk) => promotionOrder(world, disk, lossMs)) };
   return reject(
     "conflict",
     `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
@@ -215,12 +217,15 @@ function assignReplica(
   }
   const rules = poolRules(world, constraints.pool);
   const labels = findCandidate(world, primary)?.profile.labels;
-  // The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion.
-  const room = plus(plus(noReservation, roomFor(volume.row, sizeBytes)), volume.row.driver === "lvm" ? demand : {});
+  // The replicas of a machine's disks go to one node, which must have room for all that are still to come.
+  const disks = diskSetOf(world, volume);
+  const nodeOfSet = replicaNodeOf(disks);
+  const room = disks.filter(({ row }) => row.replica === null).reduce((sum, disk) => plus(sum, replicaRoom(disk)), noReservation);
   const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {
     const candidate = findCandidate(world, node);
+    if ((nodeOfSet ?? node) !== node) return [];
     // A node that has a migration's copy of the volume must not get another.
     if (allCopyHolders(world, volume.id).includes(node)) return [];
     if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints) !== null) return [];
@@ -239,9 +244,15 @@ function assignReplica(
       : [];
   });
   const [best] = eligible.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
+  if (best === undefined && nodeOfSet !== undefined)
+    return recordFault(volume, `${nodeOfSet} has the replicas of the machine's other disks, and cannot take this one${fullPool}`);
   if (best === undefined) return recordFault(volume, `no other node that can run the workload has room for a replica${fullPool}`);
   return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
 }
+
+/** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
+const replicaRoom = ({ row }: Volume) =>
+  plus(plus(noReservation, roomFor(row, row.sizeBytes)), row.driver === "lvm" ? { diskBytes: row.sizeBytes } : {});
 
 /** Why there is no replica, or no fresh copy. The same fault is logged once. */
 const recordFault = ({ id, row }: Volume, fault: string): Decision =>

@@ -50,6 +50,8 @@ export interface CopyOrder {
   readonly volume: string;
   readonly index: number;
   readonly maxPauseMs: number;
+  /** The volume is one of a machine's `size` disks, whose copies have this `id` and show one moment. Level 7. */
+  readonly set?: { readonly id: string; readonly size: number };
 }
 
 /** The id of a volume whose entry in the spec has no `from`. `volumeIdOf` handles every entry. */

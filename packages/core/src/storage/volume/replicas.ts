@@ -8,6 +8,7 @@ import { entryFor } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { diskSetOf, isLeftBehind, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import {
   estimateLossMs,
@@ -52,15 +53,22 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
   const { constraints } = workload.spec;
   const group = groupOfVolume(world, id);
   const hasLeft = holder?.incarnation !== replica.incarnation;
-  if (promotion !== null)
-    return hasLeft || isResponding(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
+  const mustFollow = isLeftBehind(world, volume);
+  if (promotion !== null) {
+    const isPrimaryBack = !mustFollow && isResponding(world, node, replica.copy?.source);
+    return hasLeft || isPrimaryBack ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
+  }
+  // The loss was accepted when the first disk of its machine was promoted.
+  if (mustFollow && replica.unpackFault === null && promotionRefusal(world, volume) === null)
+    return promotionOrder(world, volume, estimateLossMs(world, volume, now) ?? 0);
 
   // Only an instance that serves shows that the primary has the data.
   if (placementsOf(world, id).some((each) => isReady(world, each)) && isResponding(world, node)) {
     if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
     const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
     const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";
-    if (hasLeft || isLost) return VolumeReplicaDropped.of(id, { unwanted: false });
+    const isApart = replicaNodeOf(diskSetOf(world, volume)) !== replica.node;
+    if (hasLeft || isLost || isApart) return VolumeReplicaDropped.of(id, { unwanted: false });
     const isUnfit = mismatch(holder, constraints) !== null || findMismatch(group, holder) !== undefined;
     // A release on trial may be taken back, and the replica fits the one before it.
     return isUnfit && !hasReleaseOnTrial(world, group) ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;

@@ -6,7 +6,7 @@
  */
 import { storeKeys } from "../spec/keys/convert.ts";
 import { machineKeys, machineSections } from "../spec/keys/machine.ts";
-import { isPortable } from "../spec/lease.ts";
+import { isPortable, leasedStopGraceMs } from "../spec/lease.ts";
 import type { Template } from "../spec/spec.ts";
 import { sections, type WorkloadFile } from "./schema.ts";
 
@@ -23,8 +23,6 @@ const defaultsByKind = {
   container: programDefaults,
   vm: { cpuMillis: 1_000, memoryBytes: 512 * MiB, checkGraceMs: 300_000, stopGraceMs: 30_000 },
 };
-/** A singleton that needs its node's lease must have stopped before that lease counts as over, which leaves it 8 s. */
-const leasedStopGraceMs = 8_000;
 
 export function withDependentDefaults(file: WorkloadFile): FilledFile {
   const kind = inferKind(file);
@@ -52,6 +50,14 @@ export function withDependentDefaults(file: WorkloadFile): FilledFile {
   };
   const ofMachine = hasMachineSettings(file) ? machineDefaults(file) : undefined;
   return Object.assign({}, file, defaults, spreadKeys(file), ofMachine);
+}
+
+/** The default stays as it was released, because another one would restart each such machine when its file is next run. */
+export function shortGraceWarnings(file: WorkloadFile): readonly string[] {
+  if (inferKind(file) !== "vm" || file.stop?.grace !== undefined) return [];
+  const { stop } = withDependentDefaults(file) as Required<WorkloadFile>;
+  if (stop.grace !== leasedStopGraceMs) return [];
+  return ['the guest gets only 8s to shut down before its power is cut; for more, write grace = "3m" in [stop]'];
 }
 
 /** Without `kind`, any key of a machine makes a vm, even beside `image`. Otherwise `image` or `[build]` makes a container. */

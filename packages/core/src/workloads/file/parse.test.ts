@@ -157,7 +157,6 @@ describe("a workload file", () => {
     [String.raw`environment.A = "\u0000"`, "NUL"],
     ['environment."A=B" = ""', "no name of a variable"],
     ["environment.VERSION = 1.10", "environment.VERSION"],
-    ['stop.grace = "9s"\nsingleton = true', "at most 8s"],
     ['restart.when = "always"\ntype = "job"', "never ends"],
     ['restart.max_delay = "1ms"', "shorter than the first"],
     ['schedule = "@daily"\ntype = "service"', "has no schedule"],

@@ -6,6 +6,7 @@ import { lastOf, parseIp, parseSubnet } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../placement/state.ts";
 import type { VmNetwork } from "./events.ts";
+import { instanceOfNic } from "./nic.ts";
 import { nics } from "./state.ts";
 
 export const numberOf = (address: string): bigint => parseIp(address)?.value ?? 0n;
@@ -31,5 +32,5 @@ export function explainReserved(world: World, { subnet, gateway }: VmNetwork, ad
 
 /** Whether another instance has this MAC or IP address, allocated or in a placement that may still run. */
 export const isHeldByOther = (world: World, instance: string, held: string): boolean =>
-  world.by(nics, "holds", held).some(({ id }) => id !== instance) ||
+  world.by(nics, "holds", held).some(({ id }) => instanceOfNic(id) !== instance) ||
   world.by(placements, "nic", held).some(({ row }) => `${row.workload}.${row.slot}` !== instance);

@@ -3,17 +3,25 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { ipText } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Reason } from "../auction/reasons.ts";
-import type { WantedNic } from "../spec/spec.ts";
+import { nicsOf, type PlacementRow } from "../placement/state.ts";
+import type { Template, WantedNic } from "../spec/spec.ts";
 import { explainReserved, isHeldByOther, isInRange, numberOf } from "./addresses.ts";
 import { AddressHeld, AddressHoldEnded, NicAllocated, type VmNetwork } from "./events.ts";
 import { explainHeld } from "./holds.ts";
-import type { Nic } from "./nic.ts";
+import { furtherNicId, instanceOfNic, type Nic } from "./nic.ts";
 import { addressHolds, nics, vmNetworks } from "./state.ts";
 
+type Machine = NonNullable<Template["vm"]>;
+
 export interface NicOffer {
-  readonly nic: Nic;
+  /** Of the placement. */
+  readonly fields: Pick<PlacementRow, "nic" | "furtherNics">;
   /** None if the instance keeps what it has. */
   readonly events: readonly DomainEvent[];
+}
+
+interface OfferedNic extends Pick<NicOffer, "events"> {
+  readonly nic: Nic;
 }
 
 const obstacle = (detail: string): Reason => ({ reason: "network", detail });
@@ -35,12 +43,38 @@ export class NicAllocator {
     this.#isUnsure = isUnsure;
   }
 
-  /** It takes nothing yet, because the auction may still fail. */
-  offer(instance: string, tenant: string | null, wanted: WantedNic): NicOffer | Reason {
+  /** The NICs of an instance, or why it cannot have them. It takes nothing yet, because the auction may still fail. */
+  offer(instance: string, tenant: string | null, { network, nics: further = [] }: Machine): NicOffer | Reason {
+    // No NIC may keep or draw a MAC address that another one of the machine has, or asks for.
+    const ownMacs = new Set([network, ...further].flatMap((wanted) => wanted?.mac ?? []));
+    const first = network && this.#offerOne(instance, tenant, network, ownMacs);
+    if (first !== undefined && "reason" in first) return first;
+    const events = [...(first?.events ?? [])];
+    const furtherNics: Nic[] = [];
+    for (const [index, { network: name, mac }] of further.entries()) {
+      const wanted = { name, address: "dhcp", ...(mac !== undefined && { mac }) };
+      const offered = this.#offerOne(furtherNicId(instance, index), tenant, wanted, ownMacs);
+      if ("reason" in offered) return offered;
+      furtherNics.push(offered.nic);
+      events.push(...offered.events);
+    }
+    return { fields: { ...(first && { nic: first.nic }), ...(furtherNics.length > 0 && { furtherNics }) }, events };
+  }
+
+  take({ fields, events }: NicOffer): readonly DomainEvent[] {
+    for (const { mac, address } of nicsOf(fields)) for (const held of [mac, address ?? []].flat()) this.#taken.add(held);
+    return events;
+  }
+
+  /** `id` is that of the NIC's row. Its MAC address is added to `ownMacs`. */
+  #offerOne(id: string, tenant: string | null, wanted: WantedNic, ownMacs: Set<string>): OfferedNic | Reason {
+    const instance = instanceOfNic(id);
     const network = this.#world.get(vmNetworks, wanted.name)?.row;
     if (network === undefined) return obstacle(`there is no network ${wanted.name}; see: aether workload network set --help`);
-    const kept = this.#world.get(nics, instance)?.row;
-    const mac = wanted.mac ?? kept?.mac ?? this.#drawMac(instance);
+    const kept = this.#world.get(nics, id)?.row;
+    const keptMac = kept === undefined || ownMacs.has(kept.mac) ? undefined : kept.mac;
+    const mac = wanted.mac ?? keptMac ?? this.#drawMac(instance, ownMacs);
+    ownMacs.add(mac);
     const address = this.#chooseAddress(instance, tenant, wanted, network, kept?.address);
     if (typeof address === "object") return address;
     if (this.#isTaken(instance, mac)) return obstacle(`another instance has ${mac}`);
@@ -50,14 +84,9 @@ export class NicAllocator {
     const events = [
       ...(kept?.address === undefined || kept.address === address ? [] : [AddressHeld.of(kept.address, { tenant })]),
       ...(address !== undefined && this.#world.get(addressHolds, address) ? [AddressHoldEnded.of(address, {})] : []),
-      ...(isKept ? [] : [NicAllocated.of(instance, { nic: allocation })]),
+      ...(isKept ? [] : [NicAllocated.of(id, { nic: allocation })]),
     ];
     return { nic: { ...allocation, ...segment }, events };
-  }
-
-  take({ nic: { mac, address }, events }: NicOffer): readonly DomainEvent[] {
-    for (const held of [mac, address ?? []].flat()) this.#taken.add(held);
-    return events;
   }
 
   #isTaken(instance: string, held: string): boolean {
@@ -94,10 +123,10 @@ export class NicAllocator {
   }
 
   /** Random, and locally administered. One derived from the name would let a tenant search for a name that gives it another's address. */
-  #drawMac(instance: string): string {
+  #drawMac(instance: string, ownMacs: ReadonlySet<string>): string {
     for (let value = BigInt(`0x${this.#bits.slice(-10)}`); ; value++) {
       const mac = `02${BigInt.asUintN(40, value).toString(16).padStart(10, "0").replaceAll(/../g, ":$&")}`;
-      if (!this.#isTaken(instance, mac)) return mac;
+      if (!ownMacs.has(mac) && !this.#isTaken(instance, mac)) return mac;
     }
   }
 }

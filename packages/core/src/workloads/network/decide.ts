@@ -6,14 +6,16 @@ import type { Identity } from "../../kernel/event.ts";
 import { ipText, parseSubnet, subnetsOverlap } from "../../kernel/ip.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { placements } from "../placement/state.ts";
+import { nicsOf, placements } from "../placement/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { explainReserved, isHeldByOther, isHostOf, isInRange, numberOf } from "./addresses.ts";
 import { RemoveVmNetwork, SetVmNetwork } from "./commands.ts";
 import { VmNetworkRemoved, VmNetworkSet, type VmNetwork } from "./events.ts";
+import { instanceOfNic } from "./nic.ts";
 import { nics, vmNetworks } from "./state.ts";
 
+const segmentKeys = ["interface", "vlan", "subnet"] as const;
 const networksMax = 1_000;
 const rangeMax = 65_536n;
 /** Nodes send checks and visitors to machines' addresses. These would lead to the node itself, or to its cloud's metadata. */
@@ -43,7 +45,7 @@ export const networkRules = [
     if (user === undefined) return { events: [VmNetworkRemoved.of(id, {})] };
     return reject(
       "conflict",
-      `${user.id} is in network ${id}`,
+      `${instanceOfNic(user.id)} is in network ${id}`,
       `purge or change its workloads; see: aether workload network show ${id}`,
     );
   }),
@@ -72,7 +74,7 @@ function findConflict(world: World, id: string, network: VmNetwork): Rejection |
   // A migration's target is chosen by the network's row, and then plugs in as the placement says.
   const plugged = world
     .by(placements, "network", id)
-    .find(({ row: { nic } }) => (["interface", "vlan", "subnet"] as const).some((key) => nic?.[key] !== network[key]));
+    .find(({ row }) => nicsOf(row).some((nic) => nic.network === id && segmentKeys.some((key) => nic[key] !== network[key])));
   if (plugged === undefined) return null;
   const { workload } = plugged.row;
   return reject(
@@ -82,8 +84,20 @@ function findConflict(world: World, id: string, network: VmNetwork): Rejection |
   );
 }
 
+export const nicRefusal = (world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null =>
+  firstNicRefusal(world, actor, id, spec) ?? furtherNicRefusal(world, id, spec);
+
+function furtherNicRefusal(world: World, id: string, { template }: WorkloadSpec): Rejection | null {
+  for (const { network, mac } of template.vm?.nics ?? []) {
+    if (world.get(vmNetworks, network) === undefined) return noNetwork(network);
+    if (mac !== undefined && isHeldByOther(world, `${id}.0`, mac))
+      return reject("conflict", `another instance has ${mac}`, "choose another, or leave it out");
+  }
+  return null;
+}
+
 /** Why the workload cannot have the NIC that its spec asks for. What it has asked for already stays allowed. */
-export function nicRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+function firstNicRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const wanted = spec.template.vm?.network;
   if (wanted === undefined) return null;
   const network = world.get(vmNetworks, wanted.name)?.row;

@@ -33,3 +33,7 @@ export const nicFields = {
 /** Only `found` changes during a placement's life. It is what the node has reported, once the leader has accepted it. */
 export const Nic = Schema.Struct({ ...nicFields, ...segmentFields, found: optional(FoundAddress) });
 export type Nic = typeof Nic.Type;
+
+/** The id of the row of an instance's further NIC. The first NIC's row has the instance's name, and counts as number 1. Level 7. */
+export const furtherNicId = (instance: string, index: number): string => `${instance}/${index + 2}`;
+export const instanceOfNic = (id: string): string => id.split("/", 1).join();

@@ -9,27 +9,25 @@ import type { WorkloadRow } from "../workload/state.ts";
 import { explainReserved, isHeldByOther, isInRange } from "./addresses.ts";
 import { AddressHeld, NicReleased } from "./events.ts";
 import { explainHeld, lastHoldOf } from "./holds.ts";
+import { furtherNicId, instanceOfNic } from "./nic.ts";
 import { addressHolds, nics, vmNetworks } from "./state.ts";
 
 /** Nothing wakes a workload when an instance of another lets go of an address, or when a hold ends. */
 const contestedPollMs = 5_000;
+
+type Instances = readonly { readonly placements: readonly Placement[] }[];
 
 interface NicPlan {
   readonly events: readonly DomainEvent[];
   readonly againAt?: number;
 }
 
-export function planNics(
-  world: World,
-  workload: Stored<WorkloadRow>,
-  instances: readonly { readonly placements: readonly Placement[] }[],
-  now: number,
-): NicPlan {
+export function planNics(world: World, workload: Stored<WorkloadRow>, instances: Instances, now: number): NicPlan {
   const bridged = instances.flatMap((instance) => instance.placements.filter(({ row }) => row.nic !== undefined));
   const live = bridged.filter(({ row }) => row.ended === null);
   const ended = bridged.filter(({ row }) => row.ended !== null);
   const claims = planClaims(world, workload.id, live, now);
-  const events = [...planHolds(world, ended), ...claims.events, ...planReleases(world, workload, live)];
+  const events = [...planHolds(world, ended), ...claims.events, ...planReleases(world, workload, instances)];
   return { ...claims, events };
 }
 
@@ -70,21 +68,31 @@ function planHolds(world: World, ended: readonly Placement[]): readonly DomainEv
 }
 
 /** Frees what the cluster gave to instances that no longer exist. */
-function planReleases(world: World, { id, row }: Stored<WorkloadRow>, live: readonly Placement[]): readonly DomainEvent[] {
+function planReleases(world: World, { id, row }: Stored<WorkloadRow>, instances: Instances): readonly DomainEvent[] {
+  const allocated = world.by(nics, "workload", id);
+  if (allocated.length === 0) return [];
   const events: DomainEvent[] = [];
-  const running = new Set(live.map((placement) => placement.row.slot));
-  for (const { id: instance, row: nic } of world.by(nics, "workload", id)) {
-    const slot = instance.slice(id.length + 1);
-    if (running.has(slot) || keepsNic(world, row, slot)) continue;
+  const live = instances.flatMap((instance) => instance.placements.filter((placement) => placement.row.ended === null));
+  const inUse = new Set(live.flatMap((each) => listNicIds(`${id}.${each.row.slot}`, each.row.nic, each.row.furtherNics)));
+  for (const { id: nicId, row: nic } of allocated) {
+    const instance = instanceOfNic(nicId);
+    const { network, nics: further } = row.spec.template.vm ?? {};
+    const isDeclared = listNicIds(instance, network, further).includes(nicId);
+    if (inUse.has(nicId) || (isDeclared && keepsNics(world, row, instance.slice(id.length + 1)))) continue;
     if (nic.address !== undefined) events.push(AddressHeld.of(nic.address, { tenant: row.spec.tenant ?? null }));
-    events.push(NicReleased.of(instance, {}));
+    events.push(NicReleased.of(nicId, {}));
   }
   return events;
 }
 
+const listNicIds = (instance: string, first: object | undefined, further: readonly object[] = []): readonly string[] => [
+  ...(first === undefined ? [] : [instance]),
+  ...further.map((_, index) => furtherNicId(instance, index)),
+];
+
 /** A stopped or removed workload keeps its addresses, as it keeps its volumes. */
-function keepsNic(world: World, { wanted, spec }: WorkloadRow, slot: string): boolean {
-  if (wanted === "purged" || spec.template.vm?.network === undefined) return false;
+function keepsNics(world: World, { wanted, spec }: WorkloadRow, slot: string): boolean {
+  if (wanted === "purged") return false;
   return spec.type === "daemon" ? world.get(agents, slot) !== undefined : Number(slot) < spec.replicas;
 }
 

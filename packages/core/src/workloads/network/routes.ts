@@ -8,6 +8,7 @@ import { placements } from "../placement/state.ts";
 import { RemoveVmNetwork, SetVmNetwork } from "./commands.ts";
 import { VmNetwork } from "./events.ts";
 import { NicShown, showNic } from "./show.ts";
+import { instanceOfNic } from "./nic.ts";
 import { nics, vmNetworks } from "./state.ts";
 
 const Text = Schema.String;
@@ -75,12 +76,13 @@ const summarise = (world: World, { id, version, row }: Stored<VmNetwork>): Netwo
   name: id,
   version,
   settings: row,
-  instances: world.countBy(nics, "network", id),
+  instances: new Set(world.by(nics, "network", id).map((nic) => instanceOfNic(nic.id))).size,
 });
 
 const listMembers = (world: World, name: string): NetworkShown["nics"] =>
   world.by(nics, "network", name).map(({ id, row: { network, mac, address = null } }) => {
     const live = world.by(placements, "nic", mac)[0]?.row;
     const allocated = { network, mac, address, source: address === null ? null : ("cluster" as const) };
-    return { instance: id, node: live?.node ?? null, ...((live && showNic(world, live).nic) ?? allocated) };
+    const shown = live?.nic?.mac === mac ? showNic(world, live).nic : undefined;
+    return { instance: instanceOfNic(id), node: live?.node ?? null, ...(shown ?? allocated) };
   });

@@ -41,3 +41,9 @@ function explainWait(world: World, { nic, report, tenant }: PlacementRow): strin
   if (hold === undefined || hold.tenant === (tenant ?? null)) return undefined;
   return "another tenant had that address: it is held back for 5 minutes, and while a node is silent";
 }
+
+/** The cluster does not know the addresses of further NICs. */
+export function showFurtherNics({ furtherNics, ended }: PlacementRow): { readonly furtherNics?: readonly NicShown[] } {
+  if (furtherNics === undefined || ended !== null) return {};
+  return { furtherNics: furtherNics.map(({ network, mac }) => ({ network, mac, address: null, source: null })) };
+}

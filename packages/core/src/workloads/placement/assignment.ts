@@ -35,8 +35,10 @@ export interface Assignment {
   /** The id of the service or job of an application that it runs for. In DNS, the names of that application apply. Level 7. */
   readonly scope?: string;
   readonly vlan: number | null;
-  /** Of a bridged machine, which has no other NIC. Level 6. */
+  /** The first NIC of a bridged machine. Level 6. */
   readonly nic?: Nic;
+  /** One for each entry of `template.vm.nics`. Level 7. */
+  readonly furtherNics?: readonly Nic[];
   /**
    * What the node must provide to isolate the instance from other tenants. The node checks this again before it accepts the placement.
    * Level 6.

@@ -15,14 +15,15 @@ import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementLinesKept, PlacementMoveRequested, PlacementReported } from "./events.ts";
 import { lastLinesLimits } from "./last-lines.ts";
-import type { VolumePaths } from "./report.ts";
+import type { PlacementReport, VolumePaths } from "./report.ts";
 import { isActive, placements, runKey, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 
 export const placementRules = [
-  ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
+  ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], lastLines = [], ...reported } }, { actor }) => {
+    const state = featureLevelOf(world) < 7 ? withoutLevel7Facts(reported) : reported;
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -46,6 +47,13 @@ export const placementRules = [
     return { events: row.moving ? [] : [PlacementMoveRequested.of(id, {})] };
   }),
 ];
+
+/** An agent reports these facts of a machine at any level. A member of 0.6.0 would drop them, and its rows would then differ. */
+function withoutLevel7Facts({ powerCuts: _powerCuts, isPaused: _isPaused, ...state }: PlacementReport): PlacementReport {
+  if (state.machine === undefined) return state;
+  const { addressBits: _addressBits, ...machine } = state.machine;
+  return { ...state, machine };
+}
 
 export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;

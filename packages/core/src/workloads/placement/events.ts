@@ -7,6 +7,7 @@ import { pluggedDisksMax } from "./machine-record.ts";
 import { ContainerImage, Digest, Name, ReloadSignal, Resources, VolumeStorage, WorkloadType } from "../spec/spec.ts";
 import { peersMax } from "../spec/peers.ts";
 import { LastLines, peerHookFields, PlacementReport } from "./report.ts";
+import { furtherNicsMax } from "../spec/network.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -57,6 +58,10 @@ export const madeFields = {
   vlan: optional(Index),
   /** Of a bridged machine. Level 6. */
   nic: optional(Nic),
+  /** Of a machine with `[[nics]]`, in their order. Level 7. */
+  furtherNics: optional(listOf(Nic, furtherNicsMax)),
+  /** So many revisions of its workload wait for its next restart. A migration passes this on. Level 7. */
+  deferredRevisions: optional(Index),
   /** It continues a guest that has migrated live. Level 6. */
   arrival: optional(Schema.Struct({ migration: text(8), wasReady: Schema.Boolean })),
   /** The standalone volumes that its machine may have open. Level 6. */
@@ -131,12 +136,20 @@ export const PlacementDiskReleased = defineEvent({ ...sixth, type: "PlacementDis
 /** Its machine goes on with the disk's copy on this storage. */
 export const PlacementVolumeRebound = defineEvent({ ...sixth, type: "PlacementVolumeRebound", fields: Rebound.fields });
 
-/** Its template is that of the workload's newest revision again, so it counts as that revision and run, without a restart. */
+/** Its template is that of the workload's newest revision again, or its node can make it so. So it counts as that revision and run, without a restart. */
 export const PlacementCarriedOver = defineEvent({
   type: "PlacementCarriedOver",
   v: 1,
   level: 7,
   fields: { revision: Index, run: Index },
+});
+
+/** It runs on with its revision, and counts as this run. The workload's `revisions` later ones take effect with its next restart. */
+export const PlacementUpdateDeferred = defineEvent({
+  type: "PlacementUpdateDeferred",
+  v: 1,
+  level: 7,
+  fields: { revisions: Index, run: Index },
 });
 
 /** It has crashed, or was stopped without being ready, and its log ended with these lines. They replace those of an earlier failure. */
@@ -173,6 +186,7 @@ export const placementEvents = [
   PlacementDiskReleased,
   PlacementVolumeRebound,
   PlacementCarriedOver,
+  PlacementUpdateDeferred,
   PlacementLinesKept,
   PlacementAdmitted,
 ];

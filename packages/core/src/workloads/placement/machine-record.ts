@@ -15,6 +15,8 @@ export interface MachineRecord {
   readonly cpuModel: string;
   /** What the guest's CPU has, sorted. QEMU does not compare these, and a guest dies on a CPU that lacks one. */
   readonly cpuFlags: readonly string[];
+  /** The width of its physical addresses. A guest may crash on a CPU with narrower ones. Level 7. */
+  readonly addressBits?: number;
   /** The drives that are mirrored, with their virtual sizes. */
   readonly disks: readonly { readonly id: string; readonly bytes: number }[];
   /** The lasting address that its guest knows for each service that it uses. The target must answer at these. */
@@ -25,7 +27,9 @@ export interface MachineRecord {
   readonly link?: "veth" | "tap" | "host";
 }
 
-export const recordLimits = { wordChars: 64, cpuFlags: 512, disks: 40, services: 32, blockers: 8, blockerChars: 200 } as const;
+export type MachineCpu = Pick<MachineRecord, "accelerator" | "cpuModel" | "cpuFlags" | "addressBits">;
+
+export const recordLimits = { wordChars: 64, cpuFlags: 512, disks: 48, services: 32, blockers: 8, blockerChars: 200 } as const;
 
 /** With the machine's own drives they fit `recordLimits.disks`. */
 export const pluggedDisksMax = 24;
@@ -38,15 +42,17 @@ export const serialOf = (volume: string): string =>
   volume.length <= 20 ? volume : `${volume.slice(0, 7)}_${hash("sha256", volume).slice(0, 12)}`;
 
 /** What a target must meet besides the needs of the template. An agent that cannot receive a machine knows neither need. */
-export const machineNeeds = ({ type, accelerator, cpuModel, cpuFlags, link }: MachineRecord): readonly string[] => [
+export const machineNeeds = ({ type, accelerator, cpuModel, cpuFlags, addressBits, link }: MachineRecord): readonly string[] => [
   `machine-type:${type}`,
-  `machine-cpu:${accelerator} ${cpuModel} ${cpuFlags.join(",")}`,
+  // An agent of 0.6.0 reads only the first three words.
+  `machine-cpu:${[accelerator, cpuModel, cpuFlags.join(","), addressBits ?? []].flat().join(" ")}`,
   // A guest on a tap takes its private address and its tracked connections along.
   ...(link === "tap" ? [ownNetworkNeed, "program:conntrack"] : []),
 ];
 
 /** Reads what follows "machine-cpu:". */
-export function parseCpuNeed(text: string): Pick<MachineRecord, "accelerator" | "cpuModel" | "cpuFlags"> {
-  const [accelerator = "", cpuModel = "", flags = ""] = text.split(" ");
-  return { accelerator, cpuModel, cpuFlags: flags === "" ? [] : flags.split(",") };
+export function parseCpuNeed(text: string): MachineCpu {
+  const [accelerator = "", cpuModel = "", flags = "", bits] = text.split(" ");
+  const cpuFlags = flags === "" ? [] : flags.split(",");
+  return { accelerator, cpuModel, cpuFlags, ...(bits !== undefined && { addressBits: Number(bits) }) };
 }

@@ -27,6 +27,7 @@ export const Machine = Schema.Struct({
   accelerator: MachineWord,
   cpuModel: MachineWord,
   cpuFlags: listOf(MachineWord, recordLimits.cpuFlags),
+  addressBits: Schema.optionalKey(between(32, 64)),
   disks: listOf(Schema.Struct({ id: text(recordLimits.wordChars), bytes: Index }), recordLimits.disks),
   services: Schema.optionalKey(
     listOf(Schema.Struct({ name: text(recordLimits.wordChars), host: text(15) }), recordLimits.services),
@@ -53,6 +54,10 @@ export const LastLines = listOf(text(lastLinesLimits.lineChars), lastLinesLimits
 
 /** A hook of `[peers]`. `slot`: the instance that joins or leaves. */
 export const peerHookFields = { kind: Schema.Literals(["join", "leave"]), slot: Index, orderedAt: Timestamp };
+
+/** How often the node has killed a guest that had not shut down, and why it did so last. */
+export const PowerCuts = Schema.Struct({ count: Index, why: text(200) });
+export type PowerCuts = typeof PowerCuts.Type;
 
 export const PlacementReport = Schema.Struct({
   phase: Schema.Literals(phases),
@@ -87,6 +92,10 @@ export const PlacementReport = Schema.Struct({
   peerHook: Schema.optionalKey(Schema.Struct({ ...peerHookFields, fault: Schema.NullOr(text(500)) })),
   /** Of a running QEMU machine, at level 6. */
   machine: Schema.optionalKey(Machine),
+  /** Of a machine. Level 7. */
+  powerCuts: Schema.optionalKey(PowerCuts),
+  /** Its guest stands still because a disk's storage is full, and `message` names the disk. Level 7. */
+  isPaused: Schema.optionalKey(Schema.Boolean),
   /** Of attached volumes. After a recovery a machine may have some that no order names. Level 6. */
   disks: Schema.optionalKey(listOf(DiskReport, 2 * pluggedDisksMax)),
 });

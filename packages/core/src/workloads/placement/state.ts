@@ -2,6 +2,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
+import type { Nic } from "../network/nic.ts";
 import type { Assignment, Preload } from "./assignment.ts";
 import type { Admission, PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
@@ -65,6 +66,10 @@ const openDisksOf = ({ disks = [], report }: PlacementRow): readonly string[] =>
   ...new Set([...disks, ...(report?.state.disks ?? []).filter(({ state }) => state !== "unplugged")].map(({ volume }) => volume)),
 ];
 
+/** All its bridged NICs. */
+export const nicsOf = ({ nic, furtherNics = [] }: Pick<PlacementRow, "nic" | "furtherNics">): readonly Nic[] =>
+  nic === undefined ? furtherNics : [nic, ...furtherNics];
+
 type PlacementIndex =
   | "workload"
   | "instance"
@@ -95,10 +100,11 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     preempted: (row) => (row.ended === null && row.stop === "preempted" ? [row.node] : []),
     exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
-    nic: ({ ended, nic }) => (ended === null && nic ? [nic.mac, nic.address ?? nic.found?.address ?? []].flat() : []),
+    nic: (row) =>
+      row.ended === null ? nicsOf(row).flatMap((nic) => [nic.mac, nic.address ?? nic.found?.address ?? []].flat()) : [],
     lastAddress: ({ ended, nic }) => (ended !== null && nic?.found !== undefined ? [nic.found.address] : []),
     disk: (row) => (row.ended === null ? openDisksOf(row) : []),
-    network: ({ ended, nic }) => (ended === null && nic ? [nic.network] : []),
+    network: (row) => (row.ended === null ? [...new Set(nicsOf(row).map(({ network }) => network))] : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
     movable: (row) => (endsByFence(row) ? [hostKey(row.node, row.incarnation)] : []),
     singleton: (row) => (endsByFence(row) && row.singleton === true ? [hostKey(row.node, row.incarnation)] : []),
@@ -116,7 +122,7 @@ export const workloadOf = (id: string): string => id.slice(0, id.indexOf("."));
 
 /** Whether its node last reported it running in the current run, and healthy or without a check. */
 export function isServing({ report, run }: PlacementRow): boolean {
-  if (report?.state.phase !== "running" || report.state.run !== run) return false;
+  if (report?.state.phase !== "running" || report.state.run !== run || report.state.isPaused === true) return false;
   return report.state.health === "healthy" || report.state.health === "unchecked";
 }
 
@@ -176,6 +182,8 @@ export function evolvePlacement(
     }
     case "PlacementCarriedOver":
       return carriedOver(row, event.revision, event.run);
+    case "PlacementUpdateDeferred":
+      return { ...carriedOver(row, row.revision, event.run), deferredRevisions: event.revisions };
     case "PlacementSecretsChanged":
       return { ...row, secretsChanged: { at: event.at, signal: event.signal } };
     case "PlacementAddressFound": {
@@ -203,11 +211,8 @@ export function evolvePlacement(
       return { ...row, migrationFault: { why: event.why, failures: event.failures, index, at } };
     case "PlacementDiskOrdered":
       return withDiskOrder(row, event, index);
-    case "PlacementDiskReleased": {
-      const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;
-      const disks = disksWithout(row, event.volume);
-      return { ...(exclusiveForDisks === true && disks.length === 0 ? shared : row), disks };
-    }
+    case "PlacementDiskReleased":
+      return withDiskReleased(row, event.volume);
     case "PlacementVolumeRebound": {
       const others = (row.rebound ?? []).filter(({ volume }) => volume !== event.volume);
       return { ...row, rebound: [...others, { volume: event.volume, storage: event.storage }] };
@@ -227,9 +232,16 @@ function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Typ
   return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
 }
 
+function withDiskReleased(row: PlacementRow, volume: string): PlacementRow {
+  const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;
+  const disks = disksWithout(row, volume);
+  return { ...(exclusiveForDisks === true && disks.length === 0 ? shared : row), disks };
+}
+
 function carriedOver(row: PlacementRow, revision: number, run: number): PlacementRow {
   const report = row.report?.state.run === row.run ? { ...row.report, state: { ...row.report.state, run } } : row.report;
-  return { ...row, revision, run, runOnNode: row.runOnNode ?? row.run, report };
+  const { deferredRevisions: _deferredRevisions, ...current } = row;
+  return { ...(revision === row.revision ? row : current), revision, run, runOnNode: row.runOnNode ?? row.run, report };
 }
 
 const disksWithout = ({ disks = [] }: PlacementRow, id: string) => disks.filter(({ volume }) => volume !== id);

@@ -50,6 +50,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
     ...(scope !== undefined && { scope }),
     vlan,
     ...(row.nic && { nic: row.nic }),
+    ...(row.furtherNics && { furtherNics: row.furtherNics }),
     ...(isolation.length > 0 && { isolation }),
     ...(row.arrival && { arrival: row.arrival }),
     ...(unplugs.length > 0 && { unplugs }),

@@ -129,7 +129,7 @@ export class Awards {
       ...(dueAt !== null && { dueAt }),
       ...(tenant !== undefined && { tenant }),
       ...(vlan !== null && { vlan }),
-      ...(nicOffer && { nic: nicOffer.nic }),
+      ...nicOffer?.fields,
       // Attached disks make any placement exclusive, and need an agent of level 6. The template may need a newer one.
       ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, 6) }),
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),

@@ -206,9 +206,9 @@ export class WorkloadAuction {
 
   /** The addresses for a bridged machine, or why it can have none. They are taken only when the instance is placed. */
   #offerNic({ slot }: PendingInstance): NicOffer | Reason | undefined {
-    const wanted = this.#spec.template.vm?.network;
-    if (wanted === undefined) return undefined;
-    return this.#batch.nics.offer(`${this.#workload.id}.${slot}`, this.#spec.tenant ?? null, wanted);
+    const { vm } = this.#spec.template;
+    if (vm === undefined) return undefined;
+    return this.#batch.nics.offer(`${this.#workload.id}.${slot}`, this.#spec.tenant ?? null, vm);
   }
 
   /** The node where the instance has room already wins if it bids at all, since it has the instance's files. Otherwise all nodes compete. */

@@ -59,6 +59,14 @@ export function* unlistedInstances(spec: WorkloadSpec, instances: readonly Insta
 export const isReady = (world: World, { row }: Placement): boolean =>
   isActive(row) && isServing(row) && placementPresence(world, row) === "present";
 
+/** For readers. A guest that has just migrated runs on, although its new node has not said so yet. */
+export function countsAsReady(world: World, placement: Placement): boolean {
+  const { row } = placement;
+  const isUnreported = row.report === null || (row.report.state.phase === "starting" && row.report.state.exit === null);
+  const hasJustArrived = row.arrival?.wasReady === true && isUnreported && isActive(row);
+  return hasJustArrived ? placementPresence(world, row) === "present" : isReady(world, placement);
+}
+
 /** Two bridged placements of one instance would share their MAC and IP address, and two peers their name. */
 export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
   type === "daemon" ||
@@ -66,7 +74,7 @@ export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
   template.stay === true ||
   template.volumes.length > 0 ||
   template.peers !== undefined ||
-  template.vm?.network !== undefined;
+  (template.vm?.network ?? template.vm?.nics) !== undefined;
 
 const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
   (ended === "succeeded" || (ended === "failed" && stop === null)) && !retired && report?.state.run === run;

@@ -25,7 +25,7 @@ import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../spec/storage.ts";
 import type { Template } from "../spec/spec.ts";
 import { tenants } from "../tenant/state.ts";
-import { workloads } from "../workload/state.ts";
+import { templateAt, workloads } from "../workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "./eligibility.ts";
 import type { Workload } from "./instances.ts";
 import { whySnapshotsStay } from "./travelling-snapshots.ts";
@@ -107,7 +107,9 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
  * What a target must meet: the needs of the template, those of the running machine, the data of its shared volumes, and none of
  * its local ones. A target never overwrites data, and the rows do not know all of it: a node that was fenced keeps some.
  */
-export function migrationNeeds(world: World, { id, row: { spec } }: Workload, { row }: Placement): readonly string[] {
+export function migrationNeeds(world: World, { id, row: owner }: Workload, { row }: Placement): readonly string[] {
+  // The machine may run an earlier revision, whose update waits for its next restart.
+  const spec = { ...owner.spec, template: templateAt(owner, row.revision) ?? owner.spec.template };
   const all = volumesOf(world, id, row.slot, withDisks(world, spec.template, row.disks).volumes);
   const machine = row.report?.state.machine;
   return [

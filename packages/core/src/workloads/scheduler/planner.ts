@@ -46,6 +46,7 @@ import {
   mustOutstayClients,
   isBudgetHeldByDrain,
 } from "./leaving-node.ts";
+import { growsDisks, planLiveChange, takesWhileRunning } from "./machine-changes.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
 import { findApplication, findOwningService } from "./owned.ts";
@@ -207,6 +208,8 @@ export class Planner {
   /** A placement of an earlier run is replaced if it cannot run what is wanted now. Otherwise the instance is only restarted. */
   #catchUp(instance: Instance, current: Placement): void {
     const { revision, run } = this.#workload.row;
+    if (takesWhileRunning(this.#world, this.#workload, current, this.#workload.row.spec.template))
+      return this.#changeWhileRunning(instance, current);
     if (current.row.revision !== revision || this.#hasOutdatedCutOffChoice(current)) return this.#update(instance, current);
     if (this.#restartsBySecondPlacement(current)) {
       const isMoving = instance.active.length > 1;
@@ -214,6 +217,17 @@ export class Planner {
       return;
     }
     if (this.#budget.tryTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
+  }
+
+  /** The choice of a successor shows that there is room for larger disks. The placement then takes the successor's place itself. */
+  #changeWhileRunning(instance: Instance, current: Placement): void {
+    const grows = growsDisks(this.#world, this.#workload, instance.slot);
+    if (grows && this.#waitForSuccessor(instance, current) !== "none") return;
+    // A drain gives up the search for a successor, and the instance then leaves with the new sizes.
+    if (grows && findSuccessor(this.#world, this.#workload, instance) === undefined) return this.#update(instance, current);
+    const events = planLiveChange(this.#world, this.#workload, current);
+    if (events === null) this.#planAgainAt(this.#now + clientsPollMs);
+    else this.events.push(...events);
   }
 
   /** Stops the placement once the next one is known to be able to start. A later plan then finds the instance without a placement. */

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Tally } from "../auction/events.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { Exit, Health } from "../placement/report.ts";
+import { Exit, Health, PowerCuts } from "../placement/report.ts";
 import { phases } from "../placement/transitions.ts";
 import { Kind, WorkloadSpec, WorkloadType } from "../spec/spec.ts";
 import { NicShown } from "../network/show.ts";
@@ -37,6 +37,11 @@ export const InstanceShown = named(
     addresses: Schema.Record(Text, Text),
     /** Of a bridged machine. */
     nic: Schema.optionalKey(NicShown),
+    furtherNics: Schema.optionalKey(Schema.Array(NicShown)),
+    /** Of a machine that was killed because it had not shut down. */
+    powerCuts: Schema.optionalKey(PowerCuts),
+    /** It runs an earlier revision until its next restart. */
+    isUpdateDeferred: Schema.optionalKey(Schema.Literal(true)),
     /** The revision counts changes of the workload's template, and the run its reasons to run again, such as a restart. */
     revision: Count,
     run: Count,

@@ -26,7 +26,7 @@ import { privatePortsOf } from "../spec/private-ports.ts";
 import { isSlotStopped, overdueSince, templateAt, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
-import { countDeclared, countUnlisted, isReady, type Instance, type Workload } from "./instances.ts";
+import { countsAsReady, countDeclared, countUnlisted, isReady, type Instance, type Workload } from "./instances.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { showLeftBehind } from "./left-behind.ts";
 import { hasScratchRoot, holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "./migratable.ts";
@@ -37,7 +37,7 @@ import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./s
 import { secretPathsOf } from "../spec/secrets.ts";
 import { successorId, successors } from "../successor/state.ts";
 import { hasInputs } from "./succession.ts";
-import { showNic } from "../network/show.ts";
+import { showFurtherNics, showNic } from "../network/show.ts";
 import { fullNameField } from "../names/resolve.ts";
 import { volumesOfWorkload } from "../placement/volume-users.ts";
 import { minAvailableOf } from "./stopped-instances.ts";
@@ -108,7 +108,7 @@ export function summariseWorkload(
     node: representative?.row.node ?? null,
     address: representative === undefined ? null : showInstance(world, representative).address,
     ...(representative !== undefined && isAddressPrivate(world, workload, representative.row) && { isAddressPrivate: true }),
-    ready: plan.instances.filter(({ active }) => active.some((placement) => isReady(world, placement))).length,
+    ready: plan.instances.filter(({ active }) => active.some((placement) => countsAsReady(world, placement))).length,
     desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) - stopped.length : 0,
     ...(stopped.length > 0 && { stoppedInstances: stopped.map(({ slot }) => `${workload.id}.${slot}`) }),
     revision,
@@ -139,7 +139,7 @@ export function* countStates(world: World, now: number): Generator<void, Record<
 export function showInstance(world: World, placement: Placement): InstanceShown {
   const { id, row } = placement;
   const { workload, node, revision, run, placed, since } = row;
-  const { health = "unknown", restarts = 0, exit = null, unenforced = [] } = row.report?.state ?? {};
+  const { health = "unknown", restarts = 0, exit = null, unenforced = [], powerCuts } = row.report?.state ?? {};
   const state = derivePlacementState(world, row);
   const addresses = listAddresses(world, row);
   const bridged = showNic(world, row);
@@ -157,6 +157,9 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
     address: Object.values(addresses)[0] ?? bridged.nic?.address ?? null,
     addresses,
     ...bridged,
+    ...showFurtherNics(row),
+    ...(powerCuts && { powerCuts }),
+    ...(row.deferredRevisions !== undefined && row.ended === null && { isUpdateDeferred: true }),
     revision,
     run,
     restarts,
@@ -202,7 +205,8 @@ function deriveInstanceState(world: World, workload: WorkloadRow, { active, fini
   const [current] = active;
   // An instance of an earlier run awaits its update or restart, so it counts as starting even while it is ready.
   if (current === undefined || current.row.run !== workload.run) return "starting";
-  if (isReady(world, current)) return "running";
+  if (countsAsReady(world, current)) return "running";
+  if (current.row.report?.state.isPaused === true) return "degraded";
   // An instance that runs and fails its readiness check counts as starting, and not as degraded.
   const state = derivePlacementState(world, current.row);
   return state === "restarting" || state === "unknown" ? "degraded" : "starting";

@@ -11,6 +11,7 @@ import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { applicationSlot, entryFor, isStandalone, slotOf, volumeIdOf } from "../spec/storage.ts";
+import { findUncopiedDisk, isLeftBehind } from "./disk-set.ts";
 import { findCandidate } from "./eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { isCurrent, isLastCurrent, peersOf } from "../../storage/drbd/state.ts";
@@ -103,9 +104,15 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
       `the replica of ${id} is on ${replica.node}, which does not answer`,
       `see: aether node show ${replica.node}`,
     );
+  const uncopied = findUncopiedDisk(world, volume);
+  if (uncopied !== undefined) {
+    const message = `${replica.node} has no copy of ${uncopied.id}, which is a disk of the same machine`;
+    return reject("conflict", message, "bring its node back, or take that volume out of the machine's file");
+  }
   const { source } = replica.copy;
   const isOff = isProven(world, node, source) || findCandidate(world, node)?.incarnation !== source;
-  if (isOff && userOfVolume(world, id) === undefined) return null;
+  // A machine whose disks are on two nodes starts on neither, so nothing has written to this one since the first was promoted.
+  if ((isOff || isLeftBehind(world, volume)) && userOfVolume(world, id) === undefined) return null;
   return reject(
     "conflict",
     `nothing proves that ${node} has stopped writing to ${id}`,

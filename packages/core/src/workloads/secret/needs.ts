@@ -18,7 +18,8 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
   const { template, tenant } = spec;
   const isGiven = (path: string): boolean =>
     purposeOf(path) === undefined && (generated.includes(path) || (sealedAt(world, path) ?? storeFor(world, path)) !== undefined);
-  const network = template.vm?.network && world.get(vmNetworks, template.vm.network.name)?.row;
+  const networkNames = [template.vm?.network?.name ?? [], template.vm?.nics?.map(({ network }) => network) ?? []].flat();
+  const networks = networkNames.flatMap((name) => world.get(vmNetworks, name)?.row ?? []);
   const needs = [
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
@@ -29,7 +30,7 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
       ? ["level-6:a registry's login"]
       : []),
-    ...(network ? [`network:${network.interface ?? ""}:${network.vlan ?? ""}`] : []),
+    ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
   return [
     ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),

@@ -13,6 +13,10 @@ const deviceKeys = {
   diskBus: "disk_bus",
   nicModel: "nic_model",
   display: "display",
+  mac: "mac",
+  cpuModel: "cpu_model",
+  clock: "clock",
+  nics: "[[nics]]",
 } as const;
 
 export function* deviceFaults(template: Template): Iterable<Fault> {
@@ -57,8 +61,6 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
     yield { path: ["vm", "secureBoot"], message: "Secure Boot does not check a kernel of the file", hint: "boot from the image" };
 }
 
-/** The remedy for each of the three reasons for which `firmwareVolumes` adds no volume. */
-function noRoomHint(root: Template["volumes"][number]): string {
-  if (root.driver === "drbd") return "boot it by BIOS, or use shared storage";
-  return root.replication === undefined ? "remove a volume" : "to replicate the root disk, leave the driver out";
-}
+/** The remedy for each reason for which `firmwareVolumes` adds no volume. */
+const noRoomHint = ({ driver }: Template["volumes"][number]): string =>
+  driver === "drbd" ? "boot it by BIOS, or use shared storage" : 'to replicate the root disk, write driver = "qcow2"';

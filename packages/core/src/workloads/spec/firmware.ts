@@ -19,15 +19,19 @@ export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
   return volumes.find(({ path, driver }) => path === "/" && ["zfs", "lvm", "qcow2", "drbd"].includes(driver));
 }
 
-/** The volume that a file's spec gets besides its own, if any. A replicated volume must stay the only one. */
+/** The volume that a file's spec gets besides its own, if any. It is replicated with the root volume, except on ZFS, whose copies are of one volume. */
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
   const root = rootWithoutFiles(machine);
-  if (root === undefined || root.replication !== undefined || root.driver === "drbd" || machine.volumes.length >= volumesMax)
-    return [];
-  const { from } = root;
+  if (root === undefined || root.driver === "drbd" || (root.driver === "zfs" && root.replication !== undefined)) return [];
+  const { from, replication } = root;
   return [
-    { name: "firmware", path: firmwarePath, sizeBytes: 4 * 2 ** 20, driver: "folder", ...(from !== undefined && { from }) },
+    {
+      name: "firmware",
+      path: firmwarePath,
+      sizeBytes: 4 * 2 ** 20,
+      driver: "folder",
+      ...(replication && { replication }),
+      ...(from !== undefined && { from }),
+    },
   ];
 }
-
-const volumesMax = 8;

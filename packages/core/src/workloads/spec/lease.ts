@@ -26,3 +26,9 @@ export const isSingleton = (spec: WorkloadSpec): boolean =>
 /** The volume's instance can go on at another node, so it must be a singleton. */
 export const isPortable = (volume: Template["volumes"][number]): boolean =>
   !isReader(volume) && (isShared(volume.driver) || volume.driver === "drbd" || volume.replication !== undefined);
+
+/**
+ * The default grace of a singleton that needs its lease, and below feature level 7 its longest. A longer one does not touch the proof: an
+ * agent cuts any grace short when the lease ends.
+ */
+export const leasedStopGraceMs = 8_000;

@@ -4,6 +4,7 @@
  */
 import { listNames, listOnlyAwaited } from "./bindings.ts";
 import { isSet, keysOfLevel } from "./keys/places.ts";
+import { leasedStopGraceMs, needsLease } from "./lease.ts";
 import { privatePortsOf } from "./private-ports.ts";
 import { isUsualSignal } from "./signals.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
@@ -20,6 +21,7 @@ export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...level7References(spec.template),
   ...level7Signal(spec.template),
   ...level7Volumes(spec.template),
+  ...level7Values(spec.template),
   ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
@@ -49,6 +51,13 @@ export const level7Signal = ({ stop: { signal } }: Template): readonly string[] 
 export const level7Volumes = (template: Template): readonly string[] =>
   hasManyVolumes(template) ? [`more than ${plainVolumesMax} volumes`] : [];
 
+/** The values and combinations that level 7 gave to older keys. */
+export const level7Values = (template: Template): readonly string[] => [
+  ...(needsLease(template) && template.stop.graceMs > leasedStopGraceMs ? ["a singleton's grace above 8s"] : []),
+  ...(template.vm?.diskBus === "scsi" ? ['disk_bus = "scsi"'] : []),
+  ...(template.volumes.filter(({ replication }) => replication !== undefined).length > 1 ? ["several replicated volumes"] : []),
+];
+
 function findReferencedAlias(template: Template): string | undefined {
   const { references, hostAliases, uses = [] } = template;
   if (references === undefined || hostAliases === undefined) return undefined;
@@ -63,4 +72,5 @@ export const needsLevel7Agent = (template: Template): boolean =>
   level7References(template).length > 0 ||
   level7Signal(template).length > 0 ||
   hasManyVolumes(template) ||
+  level7Values(template).length > 0 ||
   agentKeys.some((key) => isSet(key, { template }));

@@ -23,6 +23,31 @@ it("a ninth volume needs members and an agent of 0.7.0", () => {
   expect(templateFeatureLevel(specWith("container", 8).template)).toBeLessThan(7);
 });
 
-it.each(["process", "vm"] as const)("a %s has none", (kind) => {
-  expect([...volumeFaults(specWith(kind, 9))]).toMatchObject([{ message: "only a container has more than 8 volumes" }]);
+const qemu = { engine: "qemu", machine: "q35", balloon: false } as const;
+const mounts = [{ source: "/a", path: "/a", readOnly: true }];
+
+it.each([
+  ["process", 9, {}, "has more than 8 volumes"],
+  ["vm", 9, { vm: { ...qemu, machine: "microvm" } }, "has more than 8 volumes"],
+  ["vm", 16, { vm: qemu }, "none"],
+  ["vm", 17, { vm: qemu }, "at most 16 volumes"],
+  ["vm", 16, { vm: qemu, mounts }, "at most 16 together"],
+  ["vm", 16, { vm: { ...qemu, diskBus: "scsi" }, mounts }, "none"],
+] as const)("the fault of a %s with %i volumes and %j", (kind, count, more, fault) => {
+  const spec = specWith(kind, count);
+  const [found] = volumeFaults({ ...spec, template: { ...spec.template, ...more } });
+  expect(found?.message ?? "none").toContain(fault);
+});
+
+it("a singleton's grace above 8 s, virtio-scsi and several replicated volumes need members and an agent of 0.7.0", () => {
+  const { volumes } = specWith("vm", 2).template;
+  const uses: readonly Partial<Template>[] = [
+    { singleton: true, stop: { signal: "SIGTERM", graceMs: 8_001 } },
+    { vm: { ...qemu, diskBus: "scsi" } },
+    { volumes: volumes.map((entry) => ({ ...entry, replication: { everyMs: 60_000, maxPauseMs: 5_000 } })) },
+  ];
+  for (const template of uses.map((use) => templateOf(use))) {
+    expect([specFeatureLevel({ ...specWith("vm", 0), template }), templateFeatureLevel(template)]).toEqual([7, 7]);
+    expect(requiredCapabilities(template, undefined).join()).toContain("level-7:");
+  }
 });

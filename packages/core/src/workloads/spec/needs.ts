@@ -29,6 +29,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...listHostAccess(template).map((access) => `host-access:${access}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...(vm?.firmware === undefined ? [] : [vm.secureBoot === true ? "secure-boot" : "uefi"]),
+      ...(vm?.cpuModel === undefined ? [] : [`machine-model:${vm.cpuModel}`]),
       ...(vm?.tpm === undefined ? [] : ["tpm"]),
       ...referencedSecrets(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
     ]),

@@ -35,3 +35,28 @@ export function* networkFaults({ type, replicas, service, template: { vm, ports,
       yield { path, message: "a bridged machine's port needs its number in the guest", hint: "for example: to = 80" };
   }
 }
+
+/** With the first, a machine has eight. */
+export const furtherNicsMax = 7;
+
+/** The rules of `mac` and of the MAC addresses in `[[nics]]`. */
+export function* macFaults({ type, replicas, service, template: { vm } }: WorkloadSpec): Iterable<Fault> {
+  if (vm?.mac !== undefined && vm.network !== undefined)
+    yield { path: ["template", "vm", "mac"], message: "this machine's NIC is bridged", hint: "move mac into [network]" };
+  const taken = new Set([vm?.mac, vm?.network?.mac]);
+  for (const [at, { mac }] of (vm?.nics ?? []).entries()) {
+    if (mac === undefined) continue;
+    const path = ["template", "vm", "nics", at, "mac"];
+    const hint = "leave mac out, and each gets its own";
+    if (taken.has(mac)) yield { path, message: `two NICs cannot share ${mac}`, hint };
+    else if (type === "daemon" || replicas > 1 || service !== undefined)
+      yield { path, message: `several ${service === undefined ? "instances" : "releases"} cannot share ${mac}`, hint };
+    taken.add(mac);
+  }
+}
+
+/** Not even an operator gives a tenant's guest a port without a filter. */
+export function* furtherNicFaults({ tenant, template: { vm } }: WorkloadSpec): Iterable<Fault> {
+  if (vm?.nics !== undefined && tenant !== undefined)
+    yield { path: ["template", "vm", "nics"], message: "a tenant's machine has no further NICs", hint: "use [network] alone" };
+}

@@ -1,6 +1,6 @@
 /** All that a template asks of a node besides room, as members put it into a call for bids. */
 import { level6AgentKeys } from "./level6-template.ts";
-import { level7Names, level7References, level7Signal, level7Volumes } from "./level7.ts";
+import { level7Names, level7References, level7Signal, level7Values, level7Volumes } from "./level7.ts";
 import { listNeeds, scopedNamesNeed } from "./needs.ts";
 import { needsPeerAddress, peerAddressNeed } from "./peers.ts";
 import type { Template } from "./spec.ts";
@@ -14,6 +14,7 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   levelNeeds.push(...listFillingKeys(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...level7Signal(template).map((key) => `level-7:${key}`));
   levelNeeds.push(...level7Volumes(template).map((key) => `level-7:${key}`));
+  levelNeeds.push(...[...level7Values(template), ...listMachineKeys(template)].map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
   if (template.peers !== undefined) levelNeeds.push("level-7:[peers]");
   if (template.stop.before !== undefined) levelNeeds.push("level-7:stop.before");
@@ -26,6 +27,11 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   if (template.ports.some(({ through }) => through !== undefined)) levelNeeds.push("level-7:a range of ports");
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }
+
+const listMachineKeys = ({ vm }: Template): readonly string[] =>
+  Object.entries({ mac: vm?.mac, cpu_model: vm?.cpuModel, clock: vm?.clock, "[[nics]]": vm?.nics }).flatMap(([key, value]) =>
+    value === undefined ? [] : key,
+  );
 
 const listFillingKeys = ({ volumes, container }: Template): readonly string[] => [
   ...(["fill", "seed"] as const)

@@ -14,9 +14,9 @@ import { checkFaults, listChecks } from "./checks.ts";
 import { containerFaults } from "./container-rules.ts";
 import { deviceFaults } from "./device-rules.ts";
 import { fixedPortKey, fixedPortKeys, portsOverlap } from "./fixed-ports.ts";
-import { isSingleton, needsLease } from "./lease.ts";
+import { isSingleton } from "./lease.ts";
 import { portKey } from "./needs.ts";
-import { networkFaults } from "./network.ts";
+import { furtherNicFaults, macFaults, networkFaults } from "./network.ts";
 import { isFileName, pathFaults } from "./path-rules.ts";
 import { peerFaults } from "./peers.ts";
 import { privateNetworkFaults } from "./private-network.ts";
@@ -30,8 +30,6 @@ import { limitFaults } from "./limits.ts";
 export type SpecFault = Fault;
 type Faults = Iterable<SpecFault>;
 
-/** A node that loses its lease has 10 s to end its singletons. */
-const singletonGraceMsMax = 8_000;
 /** A need is a capability that a node must have. A bid names those that its node lacks, of a whole batch, and must fit into one frame. */
 const needsMax = 200;
 const needBytesMax = 1_100;
@@ -68,6 +66,8 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     ...backupFaults(spec),
     ...volumeFaults(spec),
     ...networkFaults(spec),
+    ...macFaults(spec),
+    ...furtherNicFaults(spec),
     ...privateNetworkFaults(spec),
     ...peerFaults(spec),
     ...templateFaults.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
@@ -303,13 +303,7 @@ function* secretFaults(path: SpecFault["path"], text = ""): Faults {
   }
 }
 
-function* timeFaults(template: Template): Faults {
-  const { stop, restart } = template;
-  // Only `singleton = true` needs the lease here, and not together with `stay` or with `when_cut_off = "run"`.
-  if (needsLease(template) && stop.graceMs > singletonGraceMsMax) {
-    const message = "a singleton must have stopped before its node's lease counts as over";
-    yield fault(["stop", "graceMs"], message, `write a grace of at most ${singletonGraceMsMax / 1_000}s`);
-  }
+function* timeFaults({ restart }: Template): Faults {
   if (restart.delayMs > restart.delayMaxMs)
     yield fault(["restart", "delayMaxMs"], "the longest delay is shorter than the first", "raise it");
 }

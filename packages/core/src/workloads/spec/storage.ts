@@ -92,8 +92,10 @@ export const applicationSlot = "_app";
 export const applicationVolumeIds = ({ volumes }: { readonly volumes: readonly VolumeUse[] }): readonly string[] =>
   volumes.flatMap(({ ofApplication }) => ofApplication?.id ?? []);
 
-/** Only a container has more, from feature level 7 on. The records of a process's paths and of a machine's disks have room for so many. */
+/** Containers and machines have more, from feature level 7 on. The record of a process's paths has room for so many. */
 export const plainVolumesMax = 8;
+/** The disks of a QEMU machine of the type q35. The volume for its firmware's state comes on top. */
+export const machineDisksMax = 16;
 
 export const hasManyVolumes = ({ volumes }: { readonly volumes: readonly unknown[] }): boolean =>
   volumes.length > plainVolumesMax;

@@ -13,7 +13,7 @@ import { firmwarePath } from "./firmware.ts";
 import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./rules.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { hasManyVolumes, isReader, isShared, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
+import { hasManyVolumes, isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
 
 type Entry = Template["volumes"][number];
 /** `path` starts at the entry. */
@@ -25,6 +25,7 @@ const entryRules = [
   accessFaults,
   fillingFaults,
   replicationFaults,
+  diskSetFaults,
   drbdFaults,
   standaloneFaults,
   applicationVolumeFaults,
@@ -38,12 +39,7 @@ const nfsExport = /^(?:[A-Za-z0-9][\w.-]*|\[[\dA-Fa-f:.]+\]):\//;
 const refusedMountOption = /(?:^|,)(r?bind|move|remount|loop|bg|ro|suid|dev|helper|[Xx]-[^,=]*)(?:[,=]|$)/;
 
 export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
-  if (spec.template.kind !== "container" && hasManyVolumes(spec.template))
-    yield {
-      path: ["template", "volumes", plainVolumesMax],
-      message: `only a container has more than ${plainVolumesMax} volumes`,
-      hint: "put several folders into one volume",
-    };
+  yield* countFaults(spec.template);
   for (const [index, entry] of spec.template.volumes.entries()) {
     const entryPath = ["template", "volumes", index];
     yield* portabilityFaults(entry, entryPath, spec);
@@ -51,6 +47,31 @@ export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
       for (const [path, message, hint] of rule(entry, spec)) yield { path: [...entryPath, ...path], message, hint };
     }
   }
+}
+
+function* countFaults(template: Template): Iterable<SpecFault> {
+  const { kind, vm, volumes, mounts } = template;
+  if (kind === "container" || !hasManyVolumes(template)) return;
+  const disks = volumes.filter(({ path }) => path !== firmwarePath).length;
+  if (vm?.engine !== "qemu" || vm.machine !== "q35")
+    yield {
+      path: ["template", "volumes", plainVolumesMax],
+      message: `only a container, or a q35 machine under QEMU, has more than ${plainVolumesMax} volumes`,
+      hint: "put several folders into one volume",
+    };
+  else if (disks > machineDisksMax)
+    yield {
+      path: ["template", "volumes", machineDisksMax],
+      message: `a machine has at most ${machineDisksMax} volumes`,
+      hint: "attach further ones; see: aether volume attach --help",
+    };
+  // Each virtio disk and each mount takes a slot of the PCI bus.
+  else if (vm.diskBus === undefined && disks + mounts.length > machineDisksMax)
+    yield {
+      path: ["template", "mounts"],
+      message: `virtio disks and mounts are at most ${machineDisksMax} together`,
+      hint: 'write disk_bus = "scsi"',
+    };
 }
 
 /** A volume that lets its instance go on at another node needs a workload that can move, and that never runs twice at a time. */
@@ -125,13 +146,24 @@ function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec):
   if (driver === "lvm" && !runsUnderQemu(spec))
     yield [["driver"], "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
   // Any further entry counts, also a shared volume or a reader's.
-  if (spec.template.volumes.length > 1) {
+  if (spec.template.volumes.length > 1 && !runsUnderQemu(spec)) {
     const hint = "use folders in one volume, which are copied together";
     yield [wholeEntry, "a replicated volume must be the workload's only one", hint];
   }
   const { maxLossMs, everyMs } = replication;
   if (maxLossMs !== undefined && maxLossMs <= everyMs)
     yield [wholeEntry, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
+}
+
+/** The disks of a machine are copied at one moment, so that all of them must be replicated, in the same way, and by QEMU. */
+function* diskSetFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
+  const { volumes } = spec.template;
+  const first = volumes.find(({ replication }) => replication !== undefined);
+  if (first === undefined || volumes.length === 1 || !runsUnderQemu(spec) || entry.path === firmwarePath) return;
+  const { everyMs, maxLossMs } = entry.replication ?? {};
+  if (everyMs !== first.replication?.everyMs || maxLossMs !== first.replication?.maxLossMs)
+    yield [wholeEntry, "a machine's disks are replicated together", `give it the replicate_every and max_loss of ${first.name}`];
+  else if (entry.driver === "zfs") yield [["driver"], "ZFS replicates only a machine with one disk", 'write driver = "qcow2"'];
 }
 
 /** These rules bind only the writer of a DRBD volume. */

@@ -1,5 +1,5 @@
 /**
- * The alerts of workloads: `workload-failing`, `job-overdue` and `workload-unplaced`.
+ * The alerts of workloads: `workload-failing`, `vm-paused`, `job-overdue` and `workload-unplaced`.
  *
  * A check gives a finding, which raises its alert once it has lasted for `forMs`; null, which resolves the alert; or "unknown", which does
  * neither. While a check gives a finding or "unknown", it is repeated every `recheckMs`.
@@ -54,6 +54,16 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     check: checkFailing,
   },
   {
+    name: "vm-paused",
+    about: "a virtual machine stands still, because the storage of one of its disks is full",
+    severity: "critical",
+    forMs: 0,
+    recheckMs: 15_000,
+    cost,
+    wokenBy: { placement: wokenBy.placement },
+    check: checkPaused,
+  },
+  {
     name: "job-overdue",
     about: "a scheduled job's due time has passed, and its run before has not ended",
     severity: "warning",
@@ -104,6 +114,19 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
     summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
     next: showHint(name),
     severity: isDown ? "critical" : "warning",
+  };
+}
+
+function checkPaused({ spec }: WorkloadRow, name: string, world: World): Verdict {
+  if (spec.template.kind !== "vm") return null;
+  const paused = world
+    .by(placements, "workload", name)
+    .find(({ row }) => isActive(row) && row.report?.state.isPaused === true)?.row;
+  if (paused === undefined) return null;
+  return {
+    summary: `${name}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
+    next: { ...showHint(name), when: "to see which disk needs room" },
+    needsPerson: true,
   };
 }
 

@@ -55,6 +55,8 @@ import { allows, isRemoved, type Step } from "./transitions.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { listInstances, type Workload } from "../scheduler/instances.ts";
 import { claimRefusal, findApplication, ownerRefusal } from "../scheduler/owned.ts";
+import { deferUpdates } from "../scheduler/machine-changes.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { planWorkload } from "../scheduler/plan.ts";
 import { replicasRefusal } from "../scheduler/tenant-quota.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
@@ -73,7 +75,9 @@ const tenantWorkloadsMax = 1_000;
 const reconcileEventsMax = 1_000;
 
 export const workloadRules = [
-  commands.DeclareWorkload.decidedBy((world, { id, spec }, context) => declareWorkload(world, id, spec, context)),
+  commands.DeclareWorkload.decidedBy((world, { id, spec, atNextRestart }, context) =>
+    (atNextRestart === true ? declareForNextRestart : declareWorkload)(world, id, spec, context),
+  ),
   commands.StartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => startWorkload(world, actor, workload))),
   commands.StopWorkload.decidedBy(withWorkload((workload) => stopWorkload(workload))),
   commands.RestartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => restartWorkload(world, actor, workload))),
@@ -116,6 +120,20 @@ export function declareWorkload(world: World, id: string, given: WorkloadSpec, c
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };
+}
+
+function declareForNextRestart(world: World, id: string, spec: WorkloadSpec, context: DecideContext): Decision {
+  if (featureLevelOf(world) < 7) return belowLevel("a change that waits for the next restart needs feature level 7");
+  if (spec.template.kind !== "vm" || spec.type === "job")
+    return reject("invalid", "only a machine that is no job can wait for its next restart", "leave --at-next-restart out");
+  const decision = declareWorkload(world, id, spec, context);
+  const workload = world.get(workloads, id);
+  if ("rejected" in decision || workload?.row.wanted !== "running") return decision;
+  // The declared spec may differ from the given one, by policies and by the names that it binds.
+  const declared = decision.events.find(({ type }) => type === events.WorkloadDeclared.type);
+  const { template } = (declared as typeof events.WorkloadDeclared.Type | undefined)?.spec ?? workload.row.spec;
+  const newRevisions = isSameJson(template, workload.row.spec.template) ? 0 : 1;
+  return { events: [...decision.events, ...deferUpdates(world, workload, template, newRevisions)] };
 }
 
 function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpec | Rejection {

@@ -80,8 +80,16 @@ describe("the keys of files", () => {
     "routes.host": service(http("bank.example.com")),
     "routes.port": service(tcp(15_433)),
   };
-  /** See workloads/scheduler/networks.test.ts. */
-  const networkKeys = ["network.name", "network.address", "network.mac"];
+  /** See the test of machines below, and workloads/scheduler/networks.test.ts. */
+  const networkKeys = [
+    "workload.mac",
+    "nics.network",
+    "nics.mac",
+    "nics.model",
+    "network.name",
+    "network.address",
+    "network.mac",
+  ];
   /** No blueprint here says these: workloads/scheduler/tenancy.test.ts, migration.test.ts and services.test.ts send them as commands. */
   const sentAsCommands = [
     "workload.on_drain",
@@ -114,6 +122,14 @@ describe("the keys of files", () => {
 
   it.each(Object.entries(restricted))("refuse %s", (keys, text) => {
     expect(deploy(text), keys).toMatch(/^forbidden/);
+  });
+
+  it.each([
+    ['mac = "02:00:00:00:00:01"', "a MAC address of its choice"],
+    ['nics = [{ network = "dmz" }]', "further NICs"],
+  ])("refuse %s also to a tenant that may run machines", (keys, refusal) => {
+    grant({ kinds: ["vm"] });
+    expect(deploy(service(`image = "debian"\n${keys}`))).toMatch(new RegExp(`^forbidden.*${refusal}`));
   });
 
   it("give a container the capabilities, devices and sysctls that are granted, and no others", () => {

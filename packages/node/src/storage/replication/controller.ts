@@ -2,7 +2,7 @@
  * The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. To
  * promote a replica is to make its node the volume's own.
  */
-import { agents } from "@aether/core/internal/cluster/agent/state";
+import { agentLevelOf, agents } from "@aether/core/internal/cluster/agent/state";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { fences } from "@aether/core/internal/fencing/fence/state";
@@ -17,6 +17,7 @@ import {
   userOfVolume,
   workloadOfVolume,
 } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { diskSetOf } from "@aether/core/internal/workloads/scheduler/disk-set";
 import { findRival } from "@aether/core/internal/workloads/scheduler/volume-rival";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
@@ -99,7 +100,7 @@ class Replicas implements Reconciler {
       else if (replication !== undefined && !this.#steps.has(id)) {
         // A changed node may now take the replica, so the pause after earlier failures is dropped.
         if (haveNodesChanged && volume.row.replica === null) this.#watched.set(id, null);
-        const waitMs = this.#dueAt(volume, replication, now) - now;
+        const waitMs = this.#setDueAt(volume, replication, now) - now;
         if (waitMs > 0) this.#context.wakeIn(Math.min(waitMs, retryMsMax));
         else if (this.#steps.size < stepsMax) void this.#step(volume, replication, now);
       }
@@ -111,26 +112,43 @@ class Replicas implements Reconciler {
     for (const { ending } of this.#steps.values()) ending.abort();
   }
 
-  /** When the volume's next step is due, in cluster time. Infinity while none can or need be made. */
-  #dueAt(volume: Volume, { everyMs }: Replication, now: number): number {
-    const { node, used, replica, promotion, index } = volume.row;
+  /**
+   * The first disk of a machine takes the step that copies them all. That is due when it is for any, and can be taken once all have their
+   * replicas on one node.
+   */
+  #setDueAt(volume: Volume, replication: Replication, now: number): number {
+    const { node, replica, index } = volume.row;
+    const disks = diskSetOf(this.#world, volume);
     const last = this.#watched.get(volume.id);
     const notBefore = last?.index === index ? last.notBefore : 0;
-    if (!used || promotion !== null || !isResponding(this.#world, node)) return Infinity;
+    if (replica === null) return Math.max(notBefore, this.#dueAt(volume, replication, now));
+    const canBeCopied = (disk: Volume): boolean =>
+      disk.row.node === node && disk.row.replica?.node === replica.node && !this.#isHeldUp(disk);
+    if (disks[0]?.id !== volume.id || !disks.every(canBeCopied)) return Infinity;
+    return Math.max(notBefore, Math.min(...disks.map((disk) => this.#dueAt(disk, replication, now))));
+  }
+
+  #isHeldUp(volume: Volume): boolean {
+    const { node, used, promotion } = volume.row;
+    if (!used || promotion !== null || !isResponding(this.#world, node)) return true;
     // A rival is a node that claims to have had this volume promoted to it. As the replica, it would set that newer data aside.
-    if (findRival(this.#world, volume) !== undefined) return Infinity;
+    if (findRival(this.#world, volume) !== undefined) return true;
     // While a restore or rollback swaps the data, a copy would have the old data or half of each, and count as one without loss.
-    if (this.#world.by(volumeJobs, "volume", volume.id).some(({ row }) => row.state === "swapping")) return Infinity;
-    if (replica === null) return notBefore;
+    return this.#world.by(volumeJobs, "volume", volume.id).some(({ row }) => row.state === "swapping");
+  }
+
+  /** When the volume's next step is due, in cluster time. Infinity while none can or need be made. */
+  #dueAt(volume: Volume, { everyMs }: Replication, now: number): number {
+    const { replica } = volume.row;
+    if (this.#isHeldUp(volume)) return Infinity;
+    if (replica === null) return 0;
     if (!isResponding(this.#world, replica.node, replica.incarnation)) return Infinity;
-    if (replica.copy === null) return notBefore;
+    if (replica.copy === null) return 0;
     // No record proves that the writers of an application's volume have ended before the last copy: see `estimateLossMs`.
     const mayChange = volume.row.shortName !== undefined || userOfVolume(this.#world, volume.id) !== undefined;
-    if (mayChange) return Math.max(notBefore, replica.copy.asOf + everyMs);
+    if (mayChange) return replica.copy.asOf + everyMs;
     // No instance uses the volume, so one more copy is due only if the replica may still lack some writes.
-    return estimateLossMs(this.#world, volume, now) === 0
-      ? Infinity
-      : Math.max(notBefore, replica.copy.asOf + Math.min(everyMs, assignMsMax));
+    return estimateLossMs(this.#world, volume, now) === 0 ? Infinity : replica.copy.asOf + Math.min(everyMs, assignMsMax);
   }
 
   async #step(volume: Volume, replication: Replication, now: number): Promise<void> {
@@ -139,11 +157,12 @@ class Replicas implements Reconciler {
     const ending = new AbortController();
     const { index } = row;
     this.#steps.set(id, { index, until: now + copyMsMax, ending });
-    const step = row.replica === null ? this.#assign(id) : this.#copy(volume, row.replica.node, replication, now, ending.signal);
+    const disks = row.replica === null ? [volume] : diskSetOf(this.#world, volume);
+    const step = row.replica === null ? this.#assign(id) : this.#copy(disks, row.replica.node, replication, now, ending.signal);
     const isCopied = await step.catch(async (error: unknown) => {
       // The first copy may come before the views that announce it.
       if (row.replica?.copy === null && this.#watched.get(id)?.index !== index) return false;
-      await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { fault: reasonOf(error) } }));
+      await this.#record(disks, () => ({ fault: reasonOf(error) }));
       return false;
     });
     const last = this.#watched.get(id);
@@ -178,21 +197,46 @@ class Replicas implements Reconciler {
     return false;
   }
 
+  /** Copies one volume, or all disks of a machine. */
   async #copy(
-    { id, row: { node, index } }: Volume,
+    disks: readonly Volume[],
     to: string,
     { maxPauseMs }: Replication,
     now: number,
     signal: AbortSignal,
   ): Promise<boolean> {
+    const [
+      {
+        id,
+        row: { node },
+      },
+    ] = disks as readonly [Volume];
     const source = this.#world.get(agents, node)?.row.incarnation ?? 0;
     const began = this.#ports.timers.now();
-    const { afterMs, bytes } = await this.#ports.copyVolume({ volume: id, index, from: node, to, maxPauseMs }, signal);
-    if (![afterMs, bytes].every((count) => Number.isSafeInteger(count) && count >= 0))
+    const set = disks.length === 1 ? undefined : { id: `${id} ${now}`, size: disks.length };
+    const older = set && [node, to].find((name) => agentLevelOf(this.#world, name) < 7);
+    if (older !== undefined) throw new Error(`the agent of ${older} cannot copy several disks at one moment; upgrade it`);
+    // The other copies of a set would wait for ever for one that has failed.
+    const ending = new AbortController();
+    const copies = disks.map((disk) => {
+      const request = { volume: disk.id, index: disk.row.index, from: node, to, maxPauseMs, ...(set && { set }) };
+      return this.#ports.copyVolume(request, AbortSignal.any([signal, ending.signal]));
+    });
+    const answers = await Promise.all(copies).finally(() => ending.abort());
+    if (!answers.flatMap(({ afterMs, bytes }) => [afterMs, bytes]).every((count) => Number.isSafeInteger(count) && count >= 0))
       throw new Error(`${node} has sent no valid answer`);
     // The copy shows the volume as it was `afterMs` after the request or later. The sender's figure is capped by the time that has passed
     // here.
+    const afterMs = Math.max(...answers.map((answer) => answer.afterMs));
     const asOf = Math.floor(now + Math.min(afterMs, this.#ports.timers.now() - began));
-    return (await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { asOf, bytes, source } }))).ok;
+    return this.#record(disks, (at) => ({ asOf, bytes: answers[at]!.bytes, source }));
+  }
+
+  async #record(
+    disks: readonly Volume[],
+    outcomeOf: (index: number) => (typeof RecordVolumeCopy.Type)["outcome"],
+  ): Promise<boolean> {
+    const commands = disks.map(({ id, row }, at) => RecordVolumeCopy.of(id, { index: row.index, outcome: outcomeOf(at) }));
+    return (await Promise.all(commands.map((command) => this.#context.submit(command)))).every(({ ok }) => ok);
   }
 }

@@ -44,6 +44,7 @@ export const samples = [
   }),
   events.PlacementMoveRequested.of(id, {}),
   events.PlacementCarriedOver.of(id, { revision: 3, run: 3 }),
+  events.PlacementUpdateDeferred.of(id, { revisions: 1, run: 4 }),
   events.PlacementLinesKept.of(id, { lines: ["starting", "cannot log in with ***"] }),
   events.PlacementAdmitted.of(id, {
     admission: { slots: [0, 1, 2], isFounder: false, hook: { kind: "join", slot: 2, orderedAt: 1_795_261_500_000 } },

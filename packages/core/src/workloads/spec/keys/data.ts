@@ -223,7 +223,7 @@ const Volume = Schema.Struct(
 export const volumesSection = {
   doc:
     "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton. " +
-    "Only a container has more than 8.",
+    "A process has at most 8, and a machine 16.",
   entriesMax: 32,
   keys: volumeKeys,
   stored: field("template.volumes", listOf(Volume, 32), { default: [] }),

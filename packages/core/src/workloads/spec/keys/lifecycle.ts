@@ -73,7 +73,12 @@ const stopKeys = {
     tenants: free,
   },
   grace: {
-    ...key(is.duration(0, 3_600_000), '"5s"', '`"10s"`; 30s for a vm; 8s for a singleton, its most', "Then it is killed."),
+    ...key(
+      is.duration(0, 3_600_000),
+      '"5s"',
+      '`"10s"`; 30s for a vm; 8s for a singleton',
+      "Then it is killed. A singleton whose node has lost its lease gets at most 7s.",
+    ),
     stored: field("graceMs", between(0, 3_600_000)),
     tenants: free,
   },

@@ -1,7 +1,8 @@
 /** The keys and sections of a workload file that only a virtual machine has. */
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
-import { text } from "../../../kernel/fields.ts";
+import { listOf, matching, text } from "../../../kernel/fields.ts";
+import { furtherNicsMax } from "../network.ts";
 import {
   field,
   free,
@@ -9,6 +10,7 @@ import {
   mergedInto,
   notStored,
   operatorsByRule,
+  operatorsOnly,
   optional,
   pinnedField,
   storedFields,
@@ -18,6 +20,9 @@ import {
 } from "./declaration.ts";
 import { ArtifactFile, Name, SecretReference, UnicastMac, WantedAddress } from "./stored-values.ts";
 import * as is from "./values.ts";
+
+/** A comma would begin a further option of QEMU. */
+const CpuModel = matching(/^[A-Za-z0-9][\w.-]{0,63}$/, "the name of a CPU model");
 
 export const machineKeys = {
   engine: {
@@ -92,8 +97,8 @@ export const machineKeys = {
     level: 6,
   },
   disk_bus: {
-    ...key(is.choice("virtio", "sata"), '"sata"', "virtio", "How the disks are attached."),
-    stored: field("template.vm.diskBus", optional(Schema.Literal("sata")), { omitted: "virtio" }),
+    ...key(is.choice("virtio", "scsi", "sata"), '"sata"', "virtio", "How the disks are attached. `scsi` is virtio-scsi."),
+    stored: field("template.vm.diskBus", optional(Schema.Literals(["sata", "scsi"])), { omitted: "virtio" }),
     tenants: free,
     level: 6,
   },
@@ -102,6 +107,39 @@ export const machineKeys = {
     stored: field("template.vm.nicModel", optional(Schema.Literal("e1000e")), { omitted: "virtio" }),
     tenants: free,
     level: 6,
+  },
+  mac: {
+    ...key(
+      is.mac,
+      '"08:00:27:01:02:03"',
+      "one that derives from the instance's name",
+      "Of the NIC of a machine without `[network]`.",
+    ),
+    stored: field("template.vm.mac", optional(UnicastMac)),
+    tenants: operatorsOnly("a MAC address of its choice"),
+    level: 7,
+  },
+  cpu_model: {
+    ...key(
+      is.value(CpuModel, "the name of a CPU model"),
+      '"x86-64-v2-AES"',
+      "host",
+      "The [CPU that the guest sees](../guides/workloads/vm-devices.md#a-cpu-for-unlike-nodes), so that it can migrate between unlike nodes.",
+    ),
+    stored: field("template.vm.cpuModel", optional(CpuModel), { omitted: "host" }),
+    tenants: free,
+    level: 7,
+  },
+  clock: {
+    ...key(
+      is.choice("utc", "local"),
+      '"local"',
+      "utc",
+      "The hardware clock at the start. `local` is the node's local time, as Windows expects.",
+    ),
+    stored: field("template.vm.clock", optional(Schema.Literal("local")), { omitted: "utc" }),
+    tenants: free,
+    level: 7,
   },
   display: {
     ...key(is.truth, "true", "true with `cdrom`, else false", "Adds a screen and a pointer for `aether workload console`."),
@@ -164,6 +202,23 @@ const networkKeys = {
   },
 } satisfies WorkloadKeys;
 
+/** No filter stands between such a NIC and its network. */
+const noFurtherNics = operatorsOnly("further NICs");
+
+const furtherNicKeys = {
+  network: {
+    ...key(is.name, '"dmz"', null, "A network that an operator has declared."),
+    stored: field("network", Name, { default: "" }),
+    tenants: noFurtherNics,
+  },
+  mac: { ...networkKeys.mac, tenants: noFurtherNics },
+  model: {
+    ...key(is.choice("virtio", "e1000e"), '"e1000e"', "that of `nic_model`", "The model of this NIC."),
+    stored: field("model", optional(Schema.Literals(["virtio", "e1000e"]))),
+    tenants: noFurtherNics,
+  },
+} satisfies WorkloadKeys;
+
 const WantedNic = Schema.Struct(storedFields(networkKeys));
 export type WantedNic = typeof WantedNic.Type;
 
@@ -174,9 +229,18 @@ export const machineSections = {
     stored: mergedInto("template.vm"),
   } satisfies WorkloadSection,
   network: {
-    doc: "Gives a machine one [bridged NIC](../guides/workloads/vm-networks.md) in place of its private network.",
+    doc: "Gives a machine a [bridged NIC](../guides/workloads/vm-networks.md) in place of its private network.",
     keys: networkKeys,
     stored: field("template.vm.network", optional(WantedNic)),
     level: 6,
+  } satisfies WorkloadSection,
+  nics: {
+    doc: "[Further NICs](../guides/workloads/vm-networks.md#further-nics) of a machine, each bridged. The guest gets their addresses by itself.",
+    entriesMax: furtherNicsMax,
+    keys: furtherNicKeys,
+    stored: field("template.vm.nics", optional(listOf(Schema.Struct(storedFields(furtherNicKeys)), furtherNicsMax)), {
+      omitted: [],
+    }),
+    level: 7,
   } satisfies WorkloadSection,
 };

@@ -17,7 +17,7 @@ import { makeRunFolder } from "../../workloads/runtime/launcher.ts";
 import { dataDirOf, disposeTask, taskOf } from "../../workloads/runtime/testing/task.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { beginDiskBackup } from "../../workloads/runtime/vm/disk-backup.ts";
-import { TrackedDisk } from "../../workloads/runtime/vm/disk-copy.ts";
+import { copyAtOneMoment, TrackedDisk } from "../../workloads/runtime/vm/disk-copy.ts";
 import { admitEngine, findEngineUser } from "../../workloads/runtime/vm/engine-user.ts";
 import { listDrives, withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { bareOptions, qemu } from "../../workloads/runtime/vm/qemu-command.ts";
@@ -206,8 +206,8 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-img"))("a running mac
       for (let tries = 0; !done.signal.aborted; tries++) {
         const image = join(node.folder, "changes");
         await runTool("qemu-img", ["create", "-q", "-f", "qcow2", image, `${sizeBytes}`]);
-        const options = { since: undefined, next: `${tries}`, onBegun: idle, checkRoom: idle, signal: done.signal };
-        if (await succeeds(tracked.copyInto(image, options))) copies += 1;
+        const copy = { disk: tracked, image, since: undefined, next: `${tries}`, checkRoom: idle, signal: done.signal };
+        if (await succeeds(copyAtOneMoment([{ onBegun: idle, copy }]))) copies += 1;
       }
       return copies;
     }

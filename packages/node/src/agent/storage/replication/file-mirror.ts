@@ -8,7 +8,7 @@ import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import type { Mirror, Source } from "./mirror.ts";
 import { receiveFiles } from "./receive.ts";
 import type { Records } from "./records.ts";
-import { sendDisk } from "./send-disk.ts";
+import { sendDisk, sendFirmware } from "./send-disk.ts";
 import { sendFiles } from "./send.ts";
 import { moveAway, unpack } from "./unpack.ts";
 
@@ -16,7 +16,7 @@ export const fileMirror = (place: string): Mirror => ({
   place,
   hasData: () => Promise.resolve(existsSync(place)),
   send: (records, source, signal) => sendFolder(records, place, source, signal),
-  receive: (records) => receiveFiles(records, place),
+  receive: (records, _signal, set) => receiveFiles(records, place, set),
   promote: (index, signal) => unpack(place, index, signal),
   setAside: () => moveAway(place),
   dropCopy: () => removeTree(replicaFolder(place)),
@@ -44,13 +44,11 @@ export const qcow2Mirror = (place: string): Mirror => ({
 });
 
 function sendFolder(records: Records, place: string, source: Source, signal: AbortSignal) {
-  if (source.machine?.() !== undefined)
-    return sendDisk(
-      records,
-      { place, file: join(place, "disk.raw"), format: "raw", path: "/disk.raw", hasFiles: true },
-      source,
-      signal,
-    );
+  const file = join(place, "disk.raw");
+  // The volume for the state of a machine's firmware has no disk.
+  if (source.together !== undefined && !existsSync(file)) return sendFirmware(records, place, source, signal);
+  if (source.together !== undefined || source.machine?.() !== undefined)
+    return sendDisk(records, { place, file, format: "raw", path: "/disk.raw", hasFiles: true }, source, signal);
   // A machine that starts meanwhile is not paused for the reading of its whole disk.
   const writer = () => {
     if (source.machine?.() !== undefined)

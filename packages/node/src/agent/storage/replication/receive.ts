@@ -3,11 +3,12 @@
  * new chunks: a "draft" from the first pass, and the final one, which it commits.
  */
 import { addEntry, segmented, type Entry } from "./listing.ts";
+import type { ReceivedSet } from "./mirror.ts";
 import type { Records } from "./records.ts";
 import { SegmentReceiver } from "./segment-store.ts";
 import { drawSample, ReplicaStore } from "./store.ts";
 
-export async function receiveFiles(records: Records, place: string): Promise<void> {
+export async function receiveFiles(records: Records, place: string, set?: ReceivedSet): Promise<void> {
   const store = new ReplicaStore(place);
   const sample = drawSample();
   // A listing that is missing or damaged only makes the primary read everything.
@@ -19,7 +20,7 @@ export async function receiveFiles(records: Records, place: string): Promise<voi
   await Promise.all([store.dropNewBesides(draft), segments.dropBesides(draft)]);
   const listing = await receivePass(records, store, segments, "done");
   segments.check(listing);
-  await store.commit(listing);
+  await (set === undefined ? store.commit(listing) : store.commitTogether(listing, set.marker, set.together));
   await segments.tidy(listing);
   await records.write("done");
   await records.end();

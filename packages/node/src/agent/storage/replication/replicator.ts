@@ -4,6 +4,8 @@
  * data aside, that is, renames it. Such data, and the copy of a former replica, are reported as leftovers. The epoch mark is a file beside
  * the volume that names the newest epoch which has written to it, so that an older writer is refused.
  */
+import { hash } from "node:crypto";
+import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
@@ -25,6 +27,7 @@ import { driveOf } from "../../workloads/runtime/vm/disks.ts";
 import type { StreamEnd } from "../../workloads/streams/stream-end.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
+import { CopySets } from "./copy-set.ts";
 import { fileMirror, qcow2Mirror } from "./file-mirror.ts";
 import { lvmLeftovers, lvmMirror } from "./lvm-mirror.ts";
 import type { Mirror } from "./mirror.ts";
@@ -61,6 +64,7 @@ export class Replicator {
   readonly #options: ReplicatorOptions;
   readonly #parts = new Map<string, Part>();
   readonly #steps = new Map<string, Promise<unknown>>();
+  readonly #sets = new CopySets();
   readonly #timer = setInterval(() => this.#recheckLeftovers(), pollMs).unref();
 
   constructor(options: ReplicatorOptions) {
@@ -98,7 +102,7 @@ export class Replicator {
   }
 
   /** Plays one end of a copy, as the primary or the replica, over a stream that the leader has opened. */
-  async serve(end: StreamEnd, { t, volume: id, index, maxPauseMs }: CopyOrder): Promise<void> {
+  async serve(end: StreamEnd, { t, volume: id, index, maxPauseMs, set }: CopyOrder): Promise<void> {
     const part = this.#parts.get(id);
     if (
       part?.index !== index ||
@@ -111,6 +115,7 @@ export class Replicator {
     void end.closed.then(() => copy.abort());
     const signal = AbortSignal.any([part.over.signal, copy.signal]);
     const records = new Records(end, signal);
+    const together = set && this.#sets.join(set, signal);
     end.send({ t: "opened" });
     await this.#inTurn(id, async () => {
       signal.throwIfAborted();
@@ -122,13 +127,15 @@ export class Replicator {
             `${other} writes to ${mirror.place} too; give each node a disk of its own there. ` +
               `If the disk has moved here, delete ${notesOf(mirror).fileOf("node", other)}`,
           );
-        return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
+        await claimSendersEpoch(records, mirror);
+        const marker = join(this.#options.dataDir, "replica-commits", hash("sha256", set?.id ?? ""));
+        return mirror.receive(records, signal, together && { marker, together });
       }
       if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
       await records.write("epoch", JSON.stringify(await readNewestMark(mirror.place)));
       const writers = () => this.#writers(id).filter(({ pid }) => pid !== undefined);
       const source = { maxPauseMs, writer: () => writers()[0], writers, machine: () => this.#machineOf(id) };
-      end.send({ t: "copied", ...(await mirror.send(records, source, signal)) });
+      end.send({ t: "copied", ...(await mirror.send(records, { ...source, ...(together && { together }) }, signal)) });
     });
     // The replica leaves it to the primary to close the stream, after that has sent `copied`.
     if (t === "volume-receive") await end.closed;
@@ -211,7 +218,6 @@ export class Replicator {
     return this.#options.tasks().flatMap((task) => (volumeIdsOf(task).includes(id) ? this.#options.launcher.locate(task) : []));
   }
 
-  /** The spec has no other volume, but a machine that has not been updated yet may. */
   #machineOf(id: string): MachineDisk | undefined {
     const task = this.#options
       .tasks()

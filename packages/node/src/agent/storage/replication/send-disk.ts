@@ -10,12 +10,20 @@ import { constants, open, rm, type FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { endDiskCopy, TrackedDisk, type DiskState, type MachineDisk } from "../../workloads/runtime/vm/disk-copy.ts";
+import {
+  copyAtOneMoment,
+  endDiskCopy,
+  TrackedDisk,
+  type DiskState,
+  type MachineDisk,
+} from "../../workloads/runtime/vm/disk-copy.ts";
 import { measureFileSystem } from "../drivers/file-system.ts";
+import { alone, type Together } from "./copy-set.ts";
 import { readQcow2, readQcow2Header, readRaw, type Chunks } from "./disk-chunks.ts";
 import {
   chunkBytes,
   digestOfChunk,
+  filesOf,
   hole,
   isSameListing,
   segmented,
@@ -43,10 +51,45 @@ export interface DiskVolume {
 
 export async function sendDisk(records: Records, disk: DiskVolume, source: Source, signal: AbortSignal) {
   const { listing, held } = await inventory(records);
+  const together = source.together ?? alone;
   const copy = new DiskCopy(records, disk, listing, held, signal);
+  // All disks of a set learn at one time whether the machine runs.
+  await together("begin", null, async () => null);
   const machine = source.machine?.();
-  await (machine === undefined ? copy.readStopped(source) : copy.readRunning(machine));
+  await (machine === undefined ? copy.readStopped(source, together) : copy.readRunning(machine, together));
   return copy.commit();
+}
+
+/** The volume with UEFI's variables and the TPM's state, as a part of a set. What is the same before and after the disks' moment belongs to it. */
+export async function sendFirmware(records: Records, place: string, { together = alone }: Source, signal: AbortSignal) {
+  const { listing: before, held } = await inventory(records);
+  const segments = new SegmentSender(records, held);
+  const onChunk = (digest: string, bytes: Buffer) => sendOnce(records, held, digest, bytes);
+  const read = (): Promise<Listing> => pass(place, { before, onChunk, segments, isPaused: false, signal });
+  await together("begin", null, async () => null);
+  const listing = await read();
+  const onBegun = async (): Promise<void> => {
+    if (!isSameListing(listing, await read())) throw new Error(firmwareChanged);
+  };
+  await together("moment", { onBegun }, copyAtOneMoment);
+  await commitListing(records, listing);
+  return { afterMs: 0, bytes: filesOf(listing).reduce((sum, { size }) => sum + size, 0) };
+}
+
+const firmwareChanged = "the machine has changed its firmware's state; the copy is tried again";
+
+/** The replica expects a draft before the listing that it commits. */
+async function commitListing(records: Records, listing: Listing): Promise<void> {
+  for (const last of ["draft", "done"] as const) {
+    await records.writeListing(listing);
+    await records.write(last);
+  }
+  await records.read("done");
+}
+
+async function sendOnce(records: Records, held: Set<string>, digest: string, bytes: Buffer): Promise<void> {
+  if (!held.has(digest)) await records.write("chunk", bytes);
+  held.add(digest);
 }
 
 class DiskCopy {
@@ -76,7 +119,7 @@ class DiskCopy {
     this.#others = disk.hasFiles ? before : new Map([["/", { type: "folder", ...inodeOf("/", 0o700, "") }]]);
   }
 
-  async readRunning(machine: MachineDisk): Promise<void> {
+  async readRunning(machine: MachineDisk, together: Together): Promise<void> {
     await endDiskCopy(machine.runFolder);
     const tracked = new TrackedDisk(machine, chunkBytes);
     const known = this.#before.get(this.#disk.path);
@@ -93,10 +136,10 @@ class DiskCopy {
       await withFile(this.#disk.file, (file) => this.#send(readRaw(file, sizeBytes)));
       state = await tracked.inspect();
     }
-    await this.#readChanges(tracked, state, since);
+    await this.#readChanges(tracked, state, since, together);
   }
 
-  async readStopped({ writer }: Source): Promise<void> {
+  async readStopped({ writer }: Source, together: Together): Promise<void> {
     const refuseWriter = (): void => {
       if (writer() !== undefined) throw new Error("the machine has started while its disk was read; the copy is tried again");
     };
@@ -105,21 +148,16 @@ class DiskCopy {
       this.#beginWith(isRaw ? await sizeOf(file, this.#disk.file) : (await readQcow2Header(file)).sizeBytes);
       await this.#send((isRaw ? readRaw : readQcow2)(file, this.#sizeBytes), refuseWriter);
     });
-    refuseWriter();
+    await this.#readOthers();
+    await together("moment", { onBegun: async () => refuseWriter() }, copyAtOneMoment);
   }
 
-  /** The replica expects a draft before the listing that it commits. */
   async commit() {
     const { path } = this.#disk;
     const size = this.#sizeBytes;
     const content = this.#segments === undefined ? { chunks: this.#chunks } : { chunks: [segmented], segments: this.#segments };
     const entry: Entry = { type: "file", ...inodeOf(path, 0o600, this.#tag), size, ...content, settled: false };
-    const listing = new Map(this.#others).set(path, entry);
-    for (const last of ["draft", "done"] as const) {
-      await this.#records.writeListing(listing);
-      await this.#records.write(last);
-    }
-    await this.#records.read("done");
+    await commitListing(this.#records, new Map(this.#others).set(path, entry));
     return { afterMs: this.#afterMs, bytes: size };
   }
 
@@ -134,6 +172,7 @@ class DiskCopy {
     tracked: TrackedDisk,
     { changedBytes, allocatedBytes }: DiskState,
     since: string | undefined,
+    together: Together,
   ): Promise<void> {
     const image = `${this.#disk.place}@changes`;
     const bytes = changedBytes.get(since ?? "") ?? allocatedBytes;
@@ -153,10 +192,10 @@ class DiskCopy {
         const onBegun = async (): Promise<void> => {
           await rm(image);
           // What is the same before and after the disk's moment belongs to it.
-          if (!(await this.#readOthers()))
-            throw new Error("the machine has changed its firmware's state; the copy is tried again");
+          if (!(await this.#readOthers())) throw new Error(firmwareChanged);
         };
-        let missing = await tracked.copyInto(image, { since, next: this.#tag, onBegun, checkRoom, signal: this.#signal });
+        const copy = { disk: tracked, image, since, next: this.#tag, checkRoom, signal: this.#signal };
+        let missing = (await together("moment", { onBegun, copy }, copyAtOneMoment)).get(tracked) ?? 0;
         await this.#send(readQcow2(file, this.#sizeBytes), () => (missing -= 1));
         // QEMU writes the image's tables when it closes it, and tells no failure of that.
         if (missing !== 0) throw new Error(`QEMU has not written all changes to ${dirname(image)}; check that disk`);
@@ -170,7 +209,7 @@ class DiskCopy {
   async #readOthers(): Promise<boolean> {
     if (!this.#disk.hasFiles) return true;
     const before = this.#others;
-    const onChunk = (digest: string, bytes: Buffer) => this.#sendOnce(digest, bytes);
+    const onChunk = (digest: string, bytes: Buffer) => sendOnce(this.#records, this.#held, digest, bytes);
     this.#others = await pass(this.#disk.place, {
       before,
       onChunk,
@@ -197,14 +236,9 @@ class DiskCopy {
     }
     for await (const [index, bytes] of watched()) {
       const digest = digestOfChunk(bytes);
-      if (digest !== hole) await this.#sendOnce(digest, bytes);
+      if (digest !== hole) await sendOnce(this.#records, this.#held, digest, bytes);
       this.#chunks[index] = digest;
     }
-  }
-
-  async #sendOnce(digest: string, bytes: Buffer): Promise<void> {
-    if (!this.#held.has(digest)) await this.#records.write("chunk", bytes);
-    this.#held.add(digest);
   }
 }
 

@@ -1,15 +1,18 @@
 /**
  * A replica on disk. Files are cut into chunks, which are stored under their SHA-256. The folder has:
  * - `listing`: the entries of the newest complete copy, one JSON line each, and last the SHA-256 of those lines.
+ * - `listing.staged`: the listing of a copy that is committed together with those of a machine's other disks: see `commitTogether`.
  * - `chunks/`: the synced chunks that the listing needs.
  * - `new/`: the chunks of a copy that is under way. They are not synced, and no listing counts on them.
  * - `segments/`: the chunks of large files (segment-store.ts).
  */
 import { createHash, hash, randomBytes } from "node:crypto";
-import { mkdir, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, open, readFile, rename, rm, statfs, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { listNames, syncPath } from "../drivers/epoch-mark.ts";
 import { replicaFolder } from "../drivers/folder.ts";
+import type { Together } from "./copy-set.ts";
 import { addEntry, chunksOf, type Entry, type Listing } from "./listing.ts";
 
 const reserveBytesMax = 2 * 2 ** 30;
@@ -85,7 +88,9 @@ export class ReplicaStore extends ChunkStore {
     super(replicaFolder(place));
   }
 
+  /** It first ends a commit that a crash has cut short. */
   async listing(): Promise<Listing> {
+    await this.#finishCommit();
     const listing = new Map<string, Entry>();
     const sum = createHash("sha256");
     const file = await open(join(this.path, "listing"));
@@ -111,13 +116,47 @@ export class ReplicaStore extends ChunkStore {
    * are deleted only after it, so a crash leaves the old copy or the new one.
    */
   async commit(listing: Listing): Promise<void> {
-    const needed = chunksOf(listing);
-    if (listing.size === 0) throw new Error("the copy is not complete");
-    await this.accept(needed);
-    await writeFile(join(this.path, "listing.new"), serialiseListing(listing), { mode: 0o600, flush: true });
-    await rename(join(this.path, "listing.new"), join(this.path, "listing"));
+    await this.#writeListing(listing, "listing.new");
+    await this.#publish("listing.new");
+    await this.keepOnly("chunks", chunksOf(listing));
+  }
+
+  /**
+   * Invariant: the replicas of a machine's disks all have the old copy, or all the new one. Each stages its listing, with a link to the set's
+   * `marker`. That file is made when all have done so, and is the commit. After a crash `#finishCommit` goes by it.
+   */
+  async commitTogether(listing: Listing, marker: string, together: Together): Promise<void> {
+    await symlink(marker, join(this.path, "marker"));
+    await this.#writeListing(listing, "listing.staged");
     for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
-    await this.keepOnly("chunks", needed);
+    await together("commit", this, async (stores) => {
+      await mkdir(dirname(marker), { recursive: true, mode: 0o700 });
+      await writeFile(marker, "", { flush: true });
+      for (const folder of [dirname(marker), dirname(dirname(marker))]) await syncPath(folder);
+      for (const store of stores) await store.#finishCommit();
+      await rm(marker);
+    });
+    await this.keepOnly("chunks", chunksOf(listing));
+  }
+
+  /** A staged listing counts if its set was committed, and is dropped otherwise. */
+  async #finishCommit(): Promise<void> {
+    const link = join(this.path, "marker");
+    const staged = join(this.path, "listing.staged");
+    // `existsSync` follows the link.
+    if (existsSync(link) && existsSync(staged)) await this.#publish("listing.staged");
+    for (const path of [staged, link]) await rm(path, { force: true });
+  }
+
+  async #writeListing(listing: Listing, name: string): Promise<void> {
+    if (listing.size === 0) throw new Error("the copy is not complete");
+    await this.accept(chunksOf(listing));
+    await writeFile(join(this.path, name), serialiseListing(listing), { mode: 0o600, flush: true });
+  }
+
+  async #publish(name: string): Promise<void> {
+    await rename(join(this.path, name), join(this.path, "listing"));
+    for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
   }
 }
 

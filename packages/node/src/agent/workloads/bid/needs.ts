@@ -114,6 +114,7 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
     case "network":
       return (await import("../runtime/vm/bridge/uplink.ts")).probeNetwork(what);
     case "machine-type":
+    case "machine-model":
     case "machine-cpu":
       return runtimes.probeMachine(kind, what);
     case "driver":

@@ -16,7 +16,7 @@ import { migrationsOf } from "./view.ts";
 /** One run of a machine. */
 interface Run {
   readonly startAt: number;
-  /** The node's report on attached volumes when it was read. */
+  /** The node's report on attached volumes, and the sizes of the others, when it was read. */
   readonly disks: unknown;
   /** QEMU's part, which changes only with those. */
   hardware?: MachineRecord;
@@ -90,12 +90,14 @@ export class Migrations {
       if (task.template.vm?.engine !== "qemu" || task.incoming !== undefined) continue;
       const record = this.#ports.recordOf(task.id);
       const known = this.#runs.get(task.id);
-      if (record?.stage !== "launched" || (known !== undefined && isDeepStrictEqual(known.disks, record.report.disks))) continue;
+      if (record?.stage !== "launched") continue;
+      const disks = [record.report.disks, record.disksGrownTo];
+      if (known !== undefined && isDeepStrictEqual(known.disks, disks)) continue;
       known?.cancelTimer?.();
       // QEMU answers slowly while a guest catches up, and a machine without a record cannot migrate again.
       const side = this.#sides.get(task.arrival?.migration ?? "");
       const before = known?.record ?? (side instanceof Target ? side.machine : undefined);
-      const run: Run = { startAt: record.startAt, disks: record.report.disks, ...(before && { record: before }) };
+      const run: Run = { startAt: record.startAt, disks, ...(before && { record: before }) };
       this.#runs.set(task.id, run);
       // An earlier agent may have left a migration that the view no longer has.
       const left = this.#ports.driver.readNote(task);

@@ -30,7 +30,9 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
     const runtime = await runtimes.of(task);
     if (how === "halt" && cause === null && (await runtime.observe(task)).state === "running")
       await store.save({ ...record, cause: { why: "interrupted", message: "the node was stopped" } });
-    await runtime.stop(task, Math.min(task.template.stop.graceMs, graceMsMax[how]));
+    // A guest that is to boot again from its disks gets all its grace.
+    const longestMs = how === "halt" && task.template.vm !== undefined ? Infinity : graceMsMax[how];
+    await runtime.stop(task, Math.min(task.template.stop.graceMs, longestMs));
     if (how !== "halt") await runtime.remove(task);
   };
   await new ProxyFolder(folder.path).clear();

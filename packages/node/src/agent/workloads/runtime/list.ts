@@ -53,7 +53,7 @@ export class Runtimes {
     storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 
-  /** The needs `machine-type` and `machine-cpu`, of a migration. */
+  /** The needs `machine-type` and `machine-cpu`, of a migration, and `machine-model`. */
   probeMachine = async (kind: string, what: string): Promise<string | null> =>
     (await import("./vm/machine-record.ts")).lackOfMachine(this.#dataDir, kind, what);
 

@@ -160,8 +160,12 @@ export interface Runtime {
   stop(task: Task, graceMs: number): Promise<void>;
   /** Lets a guest that has come from another node run. */
   resume?(task: Task): Promise<void>;
-  /** Whether its guest stands still for a migration. */
+  /** Whether its guest stands still, for a migration or on a full disk. */
   isPaused?(task: Task): Promise<boolean>;
+  /** Lets a guest that stands still on a full disk try again. Resolves with the disks that are still full, in words. */
+  retryFullDisks?(task: Task): Promise<readonly string[]>;
+  /** Gives the disks of a running machine the sizes of the task's volumes, and tells the guest. `growDevices` comes first. */
+  growDisks?(task: Task, growDevices: () => Promise<unknown>): Promise<void>;
   /** Gives a running machine one of the task's attached volumes, unless it has it. */
   plug?(task: Task, volume: string): Promise<void>;
   /** Resolves when the machine has closed that volume. It rejects while the guest has not released it. */

@@ -34,6 +34,8 @@ export interface TaskRecord {
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */
   readonly owesSignal?: boolean;
+  /** Of a machine: the sum of its volumes' sizes, once QEMU is known to have them. */
+  readonly disksGrownTo?: number;
   /** How its log ended at its latest failure. */
   readonly lastLines?: readonly string[];
 }

@@ -14,7 +14,9 @@ const ignore = (): undefined => undefined;
 export async function startPair(
   storage: Storage,
   optionsOf: (node: string) => Omit<ReplicatorOptions, "node" | "log" | "onChange">,
+  furtherVolumes: Readonly<Record<string, Storage>> = {},
 ) {
+  const volumes = Object.entries({ [id]: storage, ...furtherVolumes });
   const replicator = (node: string) =>
     new Replicator({ ...optionsOf(node), node, onChange: ignore, log: { info: ignore, warn: ignore } });
   const a = replicator("a");
@@ -39,17 +41,14 @@ export async function startPair(
   /** Resolves with the nodes' receipts. */
   const order = async (changes: Partial<Holders> = {}) => {
     const holders = { primary: "a", replica: "b", superseded: false, promoting: false, promoted: null, ...changes };
-    const orders = new Map([[id, { ...storage, wanted: "kept", index: ++wire.index, sizeBytes: 1, holders } as const]]);
+    const common = { wanted: "kept", index: ++wire.index, sizeBytes: 1, holders } as const;
+    const orders = new Map(volumes.map(([volume, place]) => [volume, { ...place, ...common }]));
     for (const agent of [a, b]) agent.obey(orders);
-    await Promise.all([a.idle(id), b.idle(id)]);
+    await Promise.all(volumes.flatMap(([volume]) => [a.idle(volume), b.idle(volume)]));
     return { a: a.states[`volume/${id}`], b: b.states[`volume/${id}`] };
   };
-  const copy = (more = {}) =>
-    relayCopy(
-      reach,
-      { volume: id, index: wire.index, from: "a", to: "b", maxPauseMs: 60_000, ...more },
-      new AbortController().signal,
-    );
+  const copy = (more = {}, signal = new AbortController().signal) =>
+    relayCopy(reach, { volume: id, index: wire.index, from: "a", to: "b", maxPauseMs: 60_000, ...more }, signal);
   const close = async (): Promise<void> => {
     server.close();
     await Promise.all([a.close(), b.close()]);

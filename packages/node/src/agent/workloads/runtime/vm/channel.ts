@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** A guest is not trusted to end its lines. */
 const lineBytesMax = 64 * 1024;
+const busyMs = 20;
 const drainMs = { quiet: 250, max: 10_000 };
 
 /** A Unix socket to an engine or its guest, read up to markers. It closes when `signal` aborts. */
@@ -14,10 +16,17 @@ export class Channel {
   #isDraining = false;
 
   static async open(path: string, signal: AbortSignal): Promise<Channel> {
-    // Errors reach the reader through the iterator.
-    const socket = connect({ path, signal }).on("error", () => {});
-    await once(socket, "connect");
-    return new Channel(socket);
+    for (; ; await sleep(busyMs, undefined, { signal })) {
+      // Errors reach the reader through the iterator.
+      const socket = connect({ path, signal }).on("error", () => {});
+      try {
+        await once(socket, "connect");
+        return new Channel(socket);
+      } catch (error) {
+        // QEMU serves one client, and queues only two more.
+        if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
+      }
+    }
   }
 
   constructor(socket: Duplex) {

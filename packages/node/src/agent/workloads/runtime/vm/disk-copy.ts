@@ -29,16 +29,28 @@ export interface Job {
   readonly "total-progress": number;
 }
 
-interface CopyOptions {
+/** A volume's part in a moment. One that QEMU does not have open has no `copy`. */
+export interface MomentPart {
+  /** Called soon after the moment. A rejection ends all copies. */
+  readonly onBegun: () => Promise<void>;
+  readonly copy?: DiskCopy;
+}
+
+/**
+ * The blocks that have changed since the bitmap `since`, or without one all, go into `image`, an empty qcow2 image. The bitmap `next` begins at
+ * the very moment that the image shows.
+ */
+interface DiskCopy {
+  readonly disk: TrackedDisk;
+  readonly image: string;
   readonly since: string | undefined;
   readonly next: string;
-  readonly onBegun: () => Promise<void>;
   /** Called again and again while the job runs. A rejection ends it. */
   readonly checkRoom: () => Promise<void>;
   readonly signal: AbortSignal;
 }
 
-/** Of the job and its target. The bitmaps' names begin with it. */
+/** The names of the jobs, their targets and the bitmaps begin with it. */
 const name = "aether-copy";
 const askMs = 60_000;
 const pollMs = 50;
@@ -51,19 +63,19 @@ export const ask = async <T>(runFolder: string, command: string, parameters = {}
 export const listJobs = (runFolder: string) => ask<readonly Job[]>(runFolder, "query-jobs");
 
 export class TrackedDisk {
-  readonly #runFolder: string;
+  readonly runFolder: string;
   readonly #drive: string;
-  readonly #blockBytes: number;
+  readonly blockBytes: number;
 
   /** A write marks its whole block of `blockBytes`. */
   constructor({ runFolder, drive }: MachineDisk, blockBytes: number) {
-    this.#runFolder = runFolder;
+    this.runFolder = runFolder;
     this.#drive = drive;
-    this.#blockBytes = blockBytes;
+    this.blockBytes = blockBytes;
   }
 
   async inspect(): Promise<DiskState> {
-    const [jobs, drives] = await withMonitor(this.#runFolder, "qmp", AbortSignal.timeout(askMs), (monitor) =>
+    const [jobs, drives] = await withMonitor(this.runFolder, "qmp", AbortSignal.timeout(askMs), (monitor) =>
       Promise.all([monitor.ask<readonly Job[]>("query-jobs"), listDrives(monitor)]),
     );
     if (jobs.length > 0) throw new Error("the machine's disks are busy, as in a migration; the copy is tried again");
@@ -75,67 +87,98 @@ export class TrackedDisk {
   }
 
   async track({ node }: DiskState, tag: string): Promise<void> {
-    await ask(this.#runFolder, "block-dirty-bitmap-add", this.#bitmap(node, tag));
+    await ask(this.runFolder, "block-dirty-bitmap-add", this.#bitmap(node, tag));
   }
 
   async untrackAllBut({ node, changedBytes }: DiskState, kept: string | undefined): Promise<void> {
     for (const tag of changedBytes.keys())
-      if (tag !== kept) await ask(this.#runFolder, "block-dirty-bitmap-remove", { node, name: `${name}-${tag}` });
+      if (tag !== kept) await ask(this.runFolder, "block-dirty-bitmap-remove", { node, name: `${name}-${tag}` });
   }
 
-  /**
-   * Writes the blocks that have changed since the bitmap `since`, or without one all, into an empty qcow2 image. The bitmap `next` begins
-   * at the very moment that the image shows. `onBegun` is called soon after that moment. Resolves with the number of blocks.
-   */
-  async copyInto(image: string, o: CopyOptions) {
+  /** Opens the copy's image in QEMU. Resolves with the actions that begin the bitmap `next` and the job. */
+  async prepareJob({ image, since, next }: DiskCopy, job: string, workers: number): Promise<readonly object[]> {
     // A migration may have begun since the caller has looked.
-    const runFolder = this.#runFolder;
     const { node } = await this.inspect();
     // `never` leaves the old bitmap as it is: it is needed again if this copy does not reach the replica.
     const extent =
-      o.since === undefined ? { sync: "full" } : { sync: "bitmap", bitmap: `${name}-${o.since}`, "bitmap-mode": "never" };
-    try {
-      // QEMU would hold the guest while it syncs the image, which no crash has to survive.
-      const cache = { "no-flush": true };
-      await lendToEngine(runFolder, image, (filename) =>
-        ask(runFolder, "blockdev-add", { driver: "qcow2", "node-name": name, cache, file: { driver: "file", filename, cache } }),
-      );
-      const backup = { "job-id": name, device: node, target: name, "auto-dismiss": false, ...extent, ...tuning };
-      const actions = [
-        { type: "block-dirty-bitmap-add", data: this.#bitmap(node, o.next) },
-        { type: "blockdev-backup", data: backup },
-      ];
-      await ask(runFolder, "transaction", { actions });
-      await o.onBegun();
-      for (; ; await sleep(pollMs, undefined, { signal: o.signal })) {
-        await o.checkRoom();
-        const job = (await listJobs(runFolder)).find(({ id }) => id === name);
-        if (job === undefined) throw new Error("the copy has given way to a migration or a snapshot, and is tried again");
-        if (job.error !== undefined) throw new Error(`QEMU could not copy the disk: ${job.error}`);
-        if (job.status === "concluded") return Math.ceil(job["total-progress"] / this.#blockBytes);
-      }
-    } finally {
-      await endDiskCopy(runFolder);
-    }
+      since === undefined ? { sync: "full" } : { sync: "bitmap", bitmap: `${name}-${since}`, "bitmap-mode": "never" };
+    // QEMU would hold the guest while it syncs the image, which no crash has to survive.
+    const cache = { "no-flush": true };
+    await lendToEngine(this.runFolder, image, (filename) =>
+      ask(this.runFolder, "blockdev-add", {
+        driver: "qcow2",
+        "node-name": job,
+        cache,
+        file: { driver: "file", filename, cache },
+      }),
+    );
+    const backup = { "job-id": job, device: node, target: job, "auto-dismiss": false, "x-perf": { "max-workers": workers } };
+    return [
+      { type: "block-dirty-bitmap-add", data: this.#bitmap(node, next) },
+      { type: "blockdev-backup", data: { ...backup, ...extent } },
+    ];
   }
 
-  #bitmap = (node: string, tag: string) => ({ node, name: `${name}-${tag}`, granularity: this.#blockBytes });
+  #bitmap = (node: string, tag: string) => ({ node, name: `${name}-${tag}`, granularity: this.blockBytes });
 }
 
-/** Ends a copy that is under way, also one of an earlier agent. Call it before other work on a machine's disks, which its job would block. */
-export const endDiskCopy = (runFolder: string, monitor?: Monitor): Promise<void> => endBlockJob(runFolder, name, monitor);
+/** Begins the copies of one machine's disks in one transaction, and waits for their jobs. Resolves with each disk's number of blocks. */
+export async function copyAtOneMoment(parts: readonly MomentPart[]): Promise<ReadonlyMap<TrackedDisk, number>> {
+  const copies = parts.flatMap(({ copy }) => copy ?? []);
+  const runFolder = copies[0]?.disk.runFolder;
+  const workers = Math.ceil(tuning["x-perf"]["max-workers"] / copies.length);
+  try {
+    const actions: object[] = [];
+    for (const [at, copy] of copies.entries()) actions.push(...(await copy.disk.prepareJob(copy, jobName(at), workers)));
+    if (runFolder !== undefined) await ask(runFolder, "transaction", { actions });
+    for (const { onBegun } of parts) await onBegun();
+    return runFolder === undefined ? new Map() : await awaitJobs(runFolder, copies);
+  } finally {
+    if (runFolder !== undefined) await endDiskCopy(runFolder);
+  }
+}
+
+/** The first has the name that a copy of 0.6.0 has. */
+const jobName = (index: number): string => (index === 0 ? name : `${name}${index}`);
+
+async function awaitJobs(runFolder: string, copies: readonly DiskCopy[]): Promise<ReadonlyMap<TrackedDisk, number>> {
+  const signal = AbortSignal.any(copies.map((copy) => copy.signal));
+  for (; ; await sleep(pollMs, undefined, { signal })) {
+    const jobs = await listJobs(runFolder);
+    const blocks = new Map<TrackedDisk, number>();
+    for (const [at, { disk, checkRoom }] of copies.entries()) {
+      await checkRoom();
+      const job = jobs.find(({ id }) => id === jobName(at));
+      if (job === undefined) throw new Error("the copy has given way to a migration or a snapshot, and is tried again");
+      if (job.error !== undefined) throw new Error(`QEMU could not copy the disk: ${job.error}`);
+      if (job.status === "concluded") blocks.set(disk, Math.ceil(job["total-progress"] / disk.blockBytes));
+    }
+    if (blocks.size === copies.length) return blocks;
+  }
+}
+
+/** Ends the copies that are under way, also those of an earlier agent. Call it before other work on a machine's disks, which their jobs would block. */
+export async function endDiskCopy(runFolder: string, monitor?: Monitor): Promise<void> {
+  const query = ["query-named-block-nodes", { flat: true }] as const;
+  const nodes = await (monitor?.ask<readonly BlockNode[]>(...query) ?? ask<readonly BlockNode[]>(runFolder, ...query));
+  for (const node of nodes) if (node["node-name"].startsWith(name)) await endBlockJob(runFolder, node["node-name"], monitor);
+}
+
+interface BlockNode {
+  readonly "node-name": string;
+}
 
 /** Ends the job of this name, if there is one, and closes its target, which has the same name. */
-export async function endBlockJob(runFolder: string, jobName: string, monitor?: Monitor): Promise<void> {
+export async function endBlockJob(runFolder: string, id: string, monitor?: Monitor): Promise<void> {
   const send = <T>(command: string, parameters = {}): Promise<T> =>
     monitor?.ask<T>(command, parameters) ?? ask<T>(runFolder, command, parameters);
   for (; ; await sleep(pollMs)) {
-    const job = (await send<readonly Job[]>("query-jobs")).find(({ id }) => id === jobName);
+    const job = (await send<readonly Job[]>("query-jobs")).find((each) => each.id === id);
     if (job === undefined) break;
     // Either is refused if the job has just moved on.
-    await send(job.status === "concluded" ? "job-dismiss" : "job-cancel", { id: jobName }).catch(() => undefined);
+    await send(job.status === "concluded" ? "job-dismiss" : "job-cancel", { id }).catch(() => undefined);
   }
-  await send("blockdev-del", { "node-name": jobName }).catch((error: unknown) => {
+  await send("blockdev-del", { "node-name": id }).catch((error: unknown) => {
     if (!/Failed to find node/.test(String(error))) throw error;
   });
 }

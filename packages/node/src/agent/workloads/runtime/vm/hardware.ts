@@ -35,6 +35,6 @@ export const portForwards = ({ template, ports }: Task): { protocol: "tcp" | "ud
 /** The user's arguments come last, so they win. `ds=nocloud` keeps cloud-init from looking for a metadata service. */
 export function kernelArguments({ template: { image, vm, volumes } }: Task, ofEngine: readonly string[]): string {
   const hasRoot = image !== undefined || volumes.some(({ path }) => path === "/");
-  const root = hasRoot ? [`root=/dev/${vm?.diskBus === "sata" ? "sda" : "vda"}`, "rw"] : [];
+  const root = hasRoot ? [`root=/dev/${vm?.diskBus === undefined ? "vda" : "sda"}`, "rw"] : [];
   return ["console=ttyS0", "quiet", "panic=-1", "ds=nocloud", ...root, ...ofEngine, vm?.kernelArgs ?? ""].join(" ").trim();
 }

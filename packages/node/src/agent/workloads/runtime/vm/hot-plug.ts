@@ -34,7 +34,7 @@ const deviceOf = ({ drive, volume, plug }: PluggedDisk) => ({
   bus: bridge,
   addr: `0x${plug.slot.toString(16)}`,
   serial: serialOf(volume),
-  werror: "report",
+  werror: "enospc",
   "disable-legacy": "on",
 });
 
@@ -70,7 +70,7 @@ export async function unplugDisk(runFolder: string, disk: PluggedDisk, force: bo
   });
 }
 
-const wholeSectors = (bytes: number): number => Math.floor(bytes / 512) * 512;
+export const wholeSectors = (bytes: number): number => Math.floor(bytes / 512) * 512;
 
 const withQmp = <T>(runFolder: string, work: (monitor: Monitor) => Promise<T>): Promise<T> =>
   withMonitor(runFolder, "qmp", AbortSignal.timeout(timesMs.monitor), work);
@@ -113,7 +113,7 @@ interface FileSystem {
   readonly disk: readonly { readonly "pci-controller"?: { readonly bus: number; readonly slot: number } }[];
 }
 
-/** Without a guest agent nobody can tell, and the guest's kernel alone decides. The machine's only bus besides 0 is the bridge's. */
+/** Without a guest agent nobody can tell, and the guest's kernel alone decides. The buses besides 0 have no other disks. */
 async function refuseMounted(runFolder: string, { plug }: PluggedDisk): Promise<void> {
   if (!(await readGuestPorts(runFolder, AbortSignal.timeout(timesMs.monitor))).hasGuestAgent) return;
   const mounts = (await askGuestAgent(runFolder, "guest-get-fsinfo", {}, AbortSignal.timeout(timesMs.guestAgent)).catch(() => {

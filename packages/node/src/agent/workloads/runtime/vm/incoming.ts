@@ -73,7 +73,10 @@ export async function incomingOptions(dataDir: string, command: readonly string[
   const lack = lackOfCpu(own, machine);
   if (lack !== null) throw new Error(lack);
   const off = own.cpuFlags.filter((flag) => !machine.cpuFlags.includes(flag)).map((flag) => `,${flag}=off`);
-  const cpu = `${command[command.lastIndexOf("-cpu") + 1]}${off.join("")}`;
+  // The guest has chosen its page tables and its devices' addresses for the width with which it has booted.
+  const widthOption = machine.accelerator === "kvm" ? "host-phys-bits-limit" : "phys-bits";
+  const width = machine.addressBits === undefined ? "" : `,${widthOption}=${machine.addressBits}`;
+  const cpu = `${command[command.lastIndexOf("-cpu") + 1]}${off.join("")}${width}`;
   return ["-machine", `type=${machine.type}`, "-cpu", cpu, "-S", "-incoming", "defer"];
 }
 

@@ -1,15 +1,25 @@
 /** What a running machine is made of, and whether this node's QEMU can make the same. QEMU compares no CPUs when it migrates, so Aether does. */
-import { parseCpuNeed, type MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
+import {
+  parseCpuNeed,
+  type MachineCpu as Cpu,
+  type MachineRecord,
+} from "@aether/core/internal/workloads/placement/machine-record";
 import { runToEnd } from "../../../../host/run-to-end.ts";
 import { lastWords, toolEnvironment } from "../tool.ts";
+import { resolveModel } from "./cpu-model.ts";
 import { kvmWorks } from "./kvm.ts";
 import { listDrives, type Monitor } from "./monitor.ts";
 import { bareOptions, qemu } from "./qemu-command.ts";
 
-type Cpu = Pick<MachineRecord, "accelerator" | "cpuModel" | "cpuFlags">;
-
 export interface NodeQemu extends Cpu {
   readonly types: readonly string[];
+  readonly models: readonly CpuDefinition[];
+}
+
+interface CpuDefinition {
+  readonly name: string;
+  /** The model's flags that this node cannot give a guest. */
+  readonly "unavailable-features"?: readonly string[];
 }
 
 interface Expansion {
@@ -47,16 +57,27 @@ export async function readMachine(monitor: Monitor): Promise<MachineRecord> {
     ...offered,
     type: type.replace(/-machine$/, ""),
     cpuFlags: offered.cpuFlags.filter((_, at) => isOn[at]),
+    addressBits: await monitor.ask<number>("qom-get", { path: cpu?.["qom-path"], property: "phys-bits" }),
     disks: drives.filter(({ id, isWritable }) => isWritable || id === "seed").map(({ id, bytes }) => ({ id, bytes })),
     blockers: (migration["blocked-reasons"] ?? []).map((reason) => `QEMU cannot migrate it: ${reason}`),
   };
 }
 
-/** Checks the needs `machine-type` and `machine-cpu`. Null: it is met. */
+/** Checks the needs `machine-type`, `machine-model` and `machine-cpu`. Null: it is met. */
 export async function lackOfMachine(dataDir: string, kind: string, what: string): Promise<string | null> {
   const own = await probeQemu(dataDir);
   if (kind === "machine-type") return own.types.includes(what) ? null : `its QEMU does not know the machine type ${what}`;
-  return lackOfCpu(own, parseCpuNeed(what));
+  return kind === "machine-model" ? lackOfModel(own, what) : lackOfCpu(own, parseCpuNeed(what));
+}
+
+/** The emulator lacks some flag of nearly every model, and leaves it out. */
+export function lackOfModel(own: NodeQemu, name: string): string | null {
+  const { model, flags } = resolveModel(name);
+  const definition = own.models.find((each) => each.name === model);
+  if (definition === undefined) return `its QEMU does not know the CPU model ${name}; see: ${qemu} -cpu help`;
+  const unavailable = own.accelerator === "kvm" ? (definition["unavailable-features"] ?? []) : [];
+  const missing = [...unavailable, ...flags.filter((flag) => !own.cpuFlags.includes(flag))];
+  return missing.length === 0 ? null : `its CPU lacks ${missing.join(", ")} of ${name}`;
 }
 
 export function lackOfCpu(own: Cpu, needed: Cpu): string | null {
@@ -64,7 +85,11 @@ export function lackOfCpu(own: Cpu, needed: Cpu): string | null {
     return needed.accelerator === "kvm" ? "it has no working KVM" : "it has KVM, and the machine is emulated";
   if (own.cpuModel !== needed.cpuModel) return `its CPU is ${own.cpuModel}, and the machine's is ${needed.cpuModel}`;
   const missing = needed.cpuFlags.filter((flag) => !own.cpuFlags.includes(flag));
-  return missing.length === 0 ? null : `its CPU lacks ${missing.join(", ")}`;
+  if (missing.length > 0) return `its CPU lacks ${missing.join(", ")}`;
+  const isNarrower = (own.addressBits ?? Infinity) < (needed.addressBits ?? 0);
+  return isNarrower
+    ? `its CPU has physical addresses of ${own.addressBits} bits, and the machine's of ${needed.addressBits}`
+    : null;
 }
 
 export function probeQemu(dataDir: string): Promise<NodeQemu> {
@@ -79,9 +104,24 @@ async function askQemu(hasKvm: boolean): Promise<NodeQemu> {
     { execute: "qmp_capabilities" },
     { execute: "query-machines", id: "types" },
     { execute: "query-cpu-model-expansion", arguments: expansionQuery, id: "cpu" },
+    { execute: "query-cpu-definitions", id: "models" },
+    // The kernel's figure in /proc/cpuinfo is lower than a guest's where memory is encrypted.
+    { execute: "qom-get", arguments: { path: "/machine/unattached/device[0]", property: "phys-bits" }, id: "bits" },
     { execute: "quit" },
   ];
-  const machine = ["-accel", hasKvm ? "kvm" : "tcg,tb-size=1", "-machine", "none", "-S", "-qmp", "stdio"];
+  const machine = [
+    "-accel",
+    hasKvm ? "kvm" : "tcg,tb-size=1",
+    "-machine",
+    "q35",
+    "-cpu",
+    "max",
+    "-m",
+    "16M",
+    "-S",
+    "-qmp",
+    "stdio",
+  ];
   const settings = { env: toolEnvironment(), timeout: 30_000, killSignal: "SIGKILL" } as const;
   // The input stays open: at its end QEMU drops the commands that it has not run yet.
   const { stdout, stderr, error } = await runToEnd(qemu, [...bareOptions, ...machine], settings, (stdin) =>
@@ -93,7 +133,13 @@ async function askQemu(hasKvm: boolean): Promise<NodeQemu> {
   const cpu = resultOf("cpu");
   if (types === undefined || cpu === undefined)
     throw new Error(`QEMU does not tell its machines and CPU: ${lastWords(stderr) || error?.message}`);
-  return { ...toCpu(hasKvm, cpu as Expansion), types: (types as readonly { readonly name: string }[]).map(({ name }) => name) };
+  const addressBits = resultOf("bits");
+  return {
+    ...toCpu(hasKvm, cpu as Expansion),
+    ...(typeof addressBits === "number" && { addressBits }),
+    types: (types as readonly { readonly name: string }[]).map(({ name }) => name),
+    models: (resultOf("models") ?? []) as readonly CpuDefinition[],
+  };
 }
 
 const toCpu = (hasKvm: boolean, { model: { props } }: Expansion): Cpu => ({

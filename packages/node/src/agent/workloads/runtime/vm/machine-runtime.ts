@@ -13,7 +13,7 @@ import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from 
 import { logName } from "../shim.ts";
 import { lastWords, failureMessage, runTool, toolEnvironment } from "../tool.ts";
 import { attachTap, makeTap, removeTap, tapName } from "../vlan.ts";
-import { attachPort, portOf, removePort } from "./bridge/port.ts";
+import { attachFurtherTaps, attachPort, deleteTaps, furtherTaps, portOf, removePort } from "./bridge/port.ts";
 import type { Channel } from "./channel.ts";
 import { prepareDisks, refuseChangedDisks, scratchDisk } from "./disks.ts";
 import { claimEngineUid, findEngineUser, type EngineUser } from "./engine-user.ts";
@@ -36,13 +36,17 @@ export interface Engine {
   askToStop(runFolder: string, signal: AbortSignal): Promise<unknown>;
   /** For an engine that can migrate. */
   resume?(runFolder: string, signal: AbortSignal): Promise<void>;
-  isPaused?(runFolder: string, signal: AbortSignal): Promise<boolean>;
+  whyPaused?(runFolder: string, signal: AbortSignal): Promise<Pause | null>;
+  retryFullDisks?(task: Task, runFolder: string): Promise<readonly string[]>;
+  growDisks?(task: Task, runFolder: string, growDevices: () => Promise<unknown>): Promise<void>;
   /** For an engine that takes disks while it runs. */
   plug?(task: Task, runFolder: string, volume: string): Promise<void>;
   unplug?(task: Task, runFolder: string, volume: string, force: boolean): Promise<void>;
   /** Starts `sh` in the guest, in a session of its own, with its input and output on the channel. */
   openShell(runFolder: string, signal: AbortSignal): Promise<Channel>;
 }
+
+export type Pause = "migration" | "full-disk";
 
 export interface Plan {
   /** Shell commands that run first. What they leave in the background ends with the engine. */
@@ -80,8 +84,13 @@ export class MachineRuntime implements Runtime {
   resume = async (task: Task): Promise<void> =>
     this.#engine.resume?.(this.#launcher.runFolder(task), AbortSignal.timeout(startTimeoutMs));
 
-  isPaused = async (task: Task): Promise<boolean> =>
-    (await this.#engine.isPaused?.(this.#launcher.runFolder(task), AbortSignal.timeout(askAgainMs)).catch(() => false)) === true;
+  isPaused = async (task: Task): Promise<boolean> => (await this.#whyPaused(task)) !== null;
+
+  retryFullDisks = async (task: Task): Promise<readonly string[]> =>
+    this.#engine.retryFullDisks?.(task, this.#launcher.runFolder(task)) ?? [];
+
+  growDisks = async (task: Task, growDevices: () => Promise<unknown>): Promise<void> =>
+    this.#engine.growDisks?.(task, this.#launcher.runFolder(task), growDevices);
 
   plug = async (task: Task, volume: string): Promise<void> => this.#engine.plug?.(task, this.#launcher.runFolder(task), volume);
 
@@ -94,6 +103,7 @@ export class MachineRuntime implements Runtime {
     const cwd = this.#launcher.runFolder(task);
     const user = await findEngineUser(task, await claimEngineUid(task, cwd));
     const tap = await prepareTap(task, user?.uid);
+    await attachFurtherTaps(task, user?.uid);
     const plan = await this.#engine.plan(task, cwd, tap, user, inputs.node);
     await (task.incoming === undefined ? writeSeed(cwd, task, inputs, plan.guest) : writeEmptySeed(cwd, task.incoming.machine));
     await writeTpmKey(cwd, task, inputs);
@@ -149,8 +159,12 @@ export class MachineRuntime implements Runtime {
     const ask = (): void =>
       void this.#engine
         .askToStop(runFolder, AbortSignal.timeout(askAgainMs))
-        // One that stands still for a migration cannot obey it.
-        .then(async () => (await this.isPaused(task)) && paused.resolve())
+        .then(async () => {
+          const pause = await this.#whyPaused(task);
+          // A guest that stands still for a migration cannot obey. One on a full disk can, if room comes within its grace.
+          if (pause === "migration") paused.resolve();
+          if (pause === "full-disk") await this.retryFullDisks(task);
+        })
         .catch(() => undefined);
     const asking = setInterval(ask, askAgainMs);
     const grace = new AbortController();
@@ -167,6 +181,7 @@ export class MachineRuntime implements Runtime {
   async remove(task: Task): Promise<void> {
     await this.#launcher.remove(task);
     await (task.nic ? removePort(portOf(task, task.nic)) : removeTap(task));
+    await deleteTaps(furtherTaps(task));
     await rm(scratchDisk(task), { force: true });
     await removeScratchFirmware(task);
   }
@@ -181,6 +196,11 @@ export class MachineRuntime implements Runtime {
     const socket = connect(join(this.#launcher.runFolder(task), screenSocket)).on("error", () => undefined);
     if (!(await succeeds(once(socket, "connect")))) throw new Error("the machine is not running");
     return socket;
+  }
+
+  async #whyPaused(task: Task): Promise<Pause | null> {
+    const asked = this.#engine.whyPaused?.(this.#launcher.runFolder(task), AbortSignal.timeout(askAgainMs));
+    return (await asked?.catch(() => null)) ?? null;
   }
 
   async #awaitEngine(task: Task, runFolder: string): Promise<void> {

@@ -22,7 +22,11 @@ export class Monitor {
 
   /** The connection closes when `signal` aborts. */
   static async open(runFolder: string, socket: string, signal: AbortSignal): Promise<Monitor> {
-    const monitor = new Monitor(await Channel.open(join(runFolder, socket), signal), signal);
+    const channel = await Channel.open(join(runFolder, socket), signal).catch((error: NodeJS.ErrnoException) => {
+      // The socket of a QEMU that was killed stays in its folder.
+      throw error.code === "ECONNREFUSED" ? new Error("QEMU has ended", { cause: error }) : error;
+    });
+    const monitor = new Monitor(channel, signal);
     // The first command need not wait for this answer, and fails too if this does.
     monitor.ask("qmp_capabilities").catch(() => undefined);
     return monitor;

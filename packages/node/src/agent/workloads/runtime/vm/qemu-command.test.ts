@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { macAddress } from "../mac-address.ts";
 import type { Task } from "../runtime.ts";
 import { assignmentOf } from "../testing/task.ts";
 import { qemuCommand } from "./qemu-command.ts";
@@ -52,4 +53,34 @@ it("a bridged NIC has a PCI slot of its own, so a further disk does not rename i
   const task: Task = { ...assignment, id: "a", folder: "/a", host: "::1", ports: {}, artifacts: {}, volumes: {}, nic };
   const words = qemuCommand(task, { hasKvm: true, cpuKilohertz: 1, tap: "tap0", isIsolated: false });
   expect(words.find((word) => word.includes("netdev=lan"))).toContain(",addr=0x1a");
+});
+
+/** A machine that 0.6.0 has started migrates only to a QEMU with the same devices in the same order. These are what 0.6.0 gives. */
+it.each([
+  [{}, "virtio-blk-pci,drive=root,bootindex=1 virtio-blk-pci,drive=volume0 virtio-blk-pci,drive=seed"],
+  [
+    { diskBus: "sata" },
+    "ich9-ahci,id=sata0,addr=0x1b ide-hd,bus=sata0.0,drive=root,bootindex=1 ide-hd,bus=sata0.1,drive=volume0 ide-cd,bus=sata0.2,drive=seed",
+  ],
+] as const)("a machine with %j has the devices of 0.6.0", (devices, disks) => {
+  const entries = ["/", ""].map((path, at) => ({ name: `disk${at}`, path, sizeBytes: 1, driver: "folder" as const }));
+  const vm = { engine: "qemu", machine: "q35", balloon: false, ...devices } as const;
+  const volumes = Object.fromEntries(entries.map(({ name }) => [name, { type: "folder", path: name } as const]));
+  const task: Task = {
+    ...assignmentOf({ kind: "vm", vm, volumes: entries, ports: [] }),
+    id: "a",
+    folder: "/a",
+    host: "::1",
+    ports: {},
+    artifacts: {},
+    volumes,
+  };
+  const words = qemuCommand(task, { hasKvm: true, cpuKilohertz: 1, tap: null, isIsolated: false });
+  const hardware = words.filter(
+    (word, at) => ["-device", "-cpu", "-rtc"].includes(words[at - 1] ?? "") && !word.startsWith("virtserialport"),
+  );
+  expect(hardware.join(" ")).toBe(
+    `pvpanic-pci host ${disks} pci-bridge,id=plugs,chassis_nr=1,shpc=off,mem-reserve=2M,pref64-reserve=2M,addr=0x19 ` +
+      `virtio-net-pci,netdev=user,mac=${macAddress(task, "user")},romfile= virtio-rng-pci,id=rng virtio-serial-pci,max_ports=18`,
+  );
 });

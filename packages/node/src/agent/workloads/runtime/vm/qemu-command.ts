@@ -2,6 +2,8 @@
 import { hash } from "node:crypto";
 import { isIPv4 } from "node:net";
 import type { Task } from "../runtime.ts";
+import { furtherTaps } from "./bridge/port.ts";
+import { cpuOption } from "./cpu-model.ts";
 import { rngBehindBridge } from "./hot-plug.ts";
 import type { Uefi } from "./firmware.ts";
 import { macAddress } from "../mac-address.ts";
@@ -10,6 +12,7 @@ import {
   attachmentOptions,
   diskOptions,
   escaped,
+  furtherNicOptions,
   isMicro,
   nicDevice,
   screenOptions,
@@ -43,7 +46,8 @@ export function qemuCommand(task: Task, host: QemuHost): string[] {
     [qemu, ...bareOptions],
     ["-name", `guest=${escaped(instanceName(task))}`, "-smp", `${cpuCount(task)}`, "-m", memory],
     isMicro(task) ? ["-machine", "microvm,rtc=on"] : ["-machine", "q35,sata=off", "-device", program.panicDevice],
-    host.hasKvm ? ["-accel", "kvm", "-cpu", "host"] : ["-accel", "tcg,tb-size=64", "-cpu", "max"],
+    ["-accel", host.hasKvm ? "kvm" : "tcg,tb-size=64", "-cpu", cpuOption(task, host.hasKvm)],
+    vm?.clock === "local" ? ["-rtc", "base=localtime"] : [],
     ["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny"],
     ["-smbios", "type=1,serial=ds=nocloud", "-action", "panic=exit-failure"],
     ["-chardev", "stdio,id=serial,signal=off", "-serial", "chardev:serial"],
@@ -55,6 +59,7 @@ export function qemuCommand(task: Task, host: QemuHost): string[] {
     diskOptions(task),
     attachmentOptions(task),
     networkOptions(task, host),
+    furtherNicOptions(task, furtherTaps(task)),
     host.uefi === undefined ? virtio(task, "virtio-rng", "id=rng") : rngBehindBridge,
     virtio(task, "virtio-serial", `max_ports=${shellPorts.length + 2}`),
     serialPort("qga", "org.qemu.guest_agent.0"),

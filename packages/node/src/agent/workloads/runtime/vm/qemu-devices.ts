@@ -8,11 +8,20 @@ import { bridgeDevice, pluggedDiskOptions } from "./hot-plug.ts";
 import { seedFile } from "./seed.ts";
 
 const sataPorts = 6;
+const diskModels = { virtio: "virtio-blk", sata: "ide-hd", scsi: "scsi-hd" };
 /**
  * QEMU numbers the other PCI devices from 1 up, and Linux names a NIC by its slot. So a CD or a screen that comes or goes must move none,
  * and a bridged NIC, to which a guest may have bound a static address, stays in place when disks change.
+ * A migration needs the same addresses on both nodes, so none of them may ever change. Later devices are free functions of the chipset's slot.
  */
-const slots = { plugs: "0x19", lan: "0x1a", sata: ["0x1b", "0x1c"], screen: "0x1d", usb: "0x1e" };
+const slots = {
+  plugs: "0x19",
+  lan: "0x1a",
+  sata: ["0x1b", "0x1c", "0x1f.2", "0x1f.5"],
+  screen: "0x1d",
+  usb: "0x1e",
+  furtherNics: "0x1f.4",
+};
 
 /** A comma ends an option's value unless it is doubled. */
 export const escaped = (text: string): string => text.replaceAll(",", ",,");
@@ -27,6 +36,23 @@ export function nicDevice(task: Task, options: string): string[] {
   const onPci = `${options},romfile=${task.nic === undefined ? "" : `,addr=${slots.lan}`}`;
   if (task.template.vm?.nicModel === "e1000e") return ["-device", `e1000e,${onPci}`];
   return virtio(task, "virtio-net", isMicro(task) ? options : onPci);
+}
+
+/**
+ * The NICs of `[[nics]]`, behind a bridge of their own. Its address comes after that of the first NIC, so every guest finds them in the order of
+ * the file. `taps` has one name for each.
+ */
+export function furtherNicOptions({ template: { vm }, furtherNics = [] }: Task, taps: readonly string[]): string[] {
+  if (furtherNics.length === 0) return [];
+  const devices = furtherNics.flatMap(({ mac }, at) => {
+    const id = `nic${at + 2}`;
+    const model = (vm?.nics?.[at]?.model ?? vm?.nicModel) === "e1000e" ? "e1000e" : "virtio-net-pci";
+    return [
+      ["-netdev", `tap,id=${id},ifname=${taps[at]},script=no,downscript=no`],
+      ["-device", `${model},netdev=${id},mac=${mac},romfile=,bus=nics,addr=${at + 1}`],
+    ].flat();
+  });
+  return ["-device", `pci-bridge,id=nics,chassis_nr=2,shpc=off,addr=${slots.furtherNics}`, ...devices];
 }
 
 export const uefiOptions = (task: Task, { code, needsSmm }: Uefi): string[] =>
@@ -69,7 +95,7 @@ export function diskOptions(task: Task): string[] {
   const { diskBus, cdrom } = task.template.vm ?? {};
   const root = rootDisk(task);
   const readOnly = "format=raw,readonly=on";
-  const disk = diskBus === "sata" ? "ide-hd" : "virtio-blk";
+  const disk = diskModels[diskBus ?? "virtio"];
   const seed = diskBus === "sata" ? "ide-cd" : "virtio-blk";
   const drives = [
     root === null ? [] : { id: "root", file: root.file, drive: `format=${root.format},discard=unmap`, model: disk, boot: 1 },
@@ -85,17 +111,32 @@ export function diskOptions(task: Task): string[] {
     cdrom === undefined ? [] : { id: "cdrom", file: artifactPath(task, cdrom), drive: readOnly, model: "ide-cd", boot: 2 },
     { id: "seed", file: seedFile, drive: readOnly, model: seed, boot: 0 },
   ].flat();
-  const onSata = drives.filter(({ model }) => model !== "virtio-blk");
+  const onSata = drives.filter(({ model }) => model.startsWith("ide-"));
+  const onScsi = drives.filter(({ model }) => model === "scsi-hd");
   return drives.flatMap((each) => {
     const { id, file, drive, model, boot } = each;
-    const at = onSata.indexOf(each);
     const options = `drive=${id}${boot === 0 ? "" : `,bootindex=${boot}`}`;
-    const controller = Math.floor(at / sataPorts);
-    const port = at % sataPorts;
-    return [
-      ["-drive", `if=none,id=${id},file=${escaped(file)},werror=report,${drive}`],
-      port === 0 ? ["-device", `ich9-ahci,id=sata${controller},addr=${slots.sata[controller]}`] : [],
-      at === -1 ? virtio(task, model, options) : ["-device", `${model},bus=sata${controller}.${port},${options}`],
-    ].flat();
+    // On a full disk QEMU pauses the guest, and repeats the write when the guest goes on. The guest hears of any other error.
+    const backend = ["-drive", `if=none,id=${id},file=${escaped(file)},werror=enospc,${drive}`];
+    if (onSata.includes(each)) return [...backend, ...sataDevice(onSata.indexOf(each), model, options)];
+    if (onScsi.includes(each)) return [...backend, ...scsiDevice(onScsi.indexOf(each), options)];
+    return [...backend, ...virtio(task, model, options)];
   });
 }
+
+/** The device at a controller's first port brings the controller. */
+function sataDevice(index: number, model: string, options: string): string[] {
+  const controller = Math.floor(index / sataPorts);
+  const port = index % sataPorts;
+  return [
+    port === 0 ? ["-device", `ich9-ahci,id=sata${controller},addr=${slots.sata[controller]}`] : [],
+    ["-device", `${model},bus=sata${controller}.${port},${options}`],
+  ].flat();
+}
+
+/** The disks are units of one target, as under Proxmox and libvirt. */
+const scsiDevice = (index: number, options: string): string[] =>
+  [
+    index === 0 ? ["-device", "virtio-scsi-pci,id=scsi"] : [],
+    ["-device", `scsi-hd,bus=scsi.0,scsi-id=0,lun=${index},${options}`],
+  ].flat();

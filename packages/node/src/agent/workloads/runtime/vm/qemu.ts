@@ -18,13 +18,14 @@ import { identityOptions, portForwards } from "./hardware.ts";
 import { heldMarker } from "./hold.ts";
 import { continueGuest, incomingOptions, migrationOptions, pausedStates } from "./incoming.ts";
 import { kvmWorks } from "./kvm.ts";
-import { MachineRuntime, type Engine, type Plan } from "./machine-runtime.ts";
+import { MachineRuntime, type Engine, type Pause, type Plan } from "./machine-runtime.ts";
 import { probeQemu } from "./machine-record.ts";
 import { withMonitor } from "./monitor.ts";
 import { relayCommands } from "./port-relay.ts";
 import { qemu, qemuCommand, relayedAddress, shellPorts } from "./qemu-command.ts";
 import { userOptions, withUser } from "./qemu-user.ts";
 import { askGuestAgent, askMonitor, readGuestPorts } from "./qmp.ts";
+import { fullDiskState, growDisks, retryFullDisks } from "./running-disks.ts";
 import { virtiofsCommands } from "./virtiofs.ts";
 
 /** The limit of the port relay. Each connection takes memory from the engine's allowance. */
@@ -53,9 +54,15 @@ export class Qemu implements Engine {
   askToStop = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "system_powerdown", signal);
   resume = (runFolder: string, signal: AbortSignal): Promise<void> => withMonitor(runFolder, "qmp", signal, continueGuest);
   /** A guest that is held for a snapshot goes on by itself. */
-  isPaused = async (runFolder: string, signal: AbortSignal): Promise<boolean> =>
-    !existsSync(heldMarker(runFolder)) &&
-    pausedStates.includes(((await this.ping(runFolder, signal)) as { readonly status: string }).status);
+  async whyPaused(runFolder: string, signal: AbortSignal): Promise<Pause | null> {
+    if (existsSync(heldMarker(runFolder))) return null;
+    const { status } = (await this.ping(runFolder, signal)) as { readonly status: string };
+    if (status === fullDiskState) return "full-disk";
+    return pausedStates.includes(status) ? "migration" : null;
+  }
+
+  growDisks = growDisks;
+  retryFullDisks = retryFullDisks;
 
   async plug(task: Task, runFolder: string, volume: string): Promise<void> {
     for (const disk of pluggedDisks(task).filter((each) => each.volume === volume))

@@ -30,7 +30,7 @@ const vendorData = ({ template }: Task): string => `#cloud-boothook
 #!/bin/sh
 mkdir -m 711 /run/aether || exit 0
 mkdir -m 700 /run/aether/private /run/aether/private/seed
-${mountSeed(template.vm?.diskBus ?? "virtio")}
+${mountSeed(template.vm?.diskBus === "sata" ? "sata" : "virtio")}
 sh /run/aether/private/seed/aether >/dev/console 2>&1
 `;
 

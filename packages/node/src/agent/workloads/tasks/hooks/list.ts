@@ -8,13 +8,14 @@ import { LastLinesHook } from "./last-lines.ts";
 import { MigrationHook } from "./migration.ts";
 import { PeersHook } from "./peers.ts";
 import { AddressWaitHook, RunningLinkHook } from "./private-network.ts";
+import { RunningMachineHook } from "./running-machine.ts";
 import { SecretsHook } from "./secrets.ts";
 import { UsedServicesHook } from "./used-services.ts";
 
 /**
  * Hooks are asked in this order:
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
- * - disks before secrets, whose step is chosen again and again while their source is away;
+ * - disks and the running machine before secrets, whose step is chosen again and again while their source is away;
  * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
  * - used services and the private address before the peers, so that a group adds no member that cannot start yet;
  * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
@@ -24,6 +25,7 @@ import { UsedServicesHook } from "./used-services.ts";
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
   new AttachedDisksHook(context),
+  new RunningMachineHook(context),
   new UsedServicesHook(context),
   new AddressWaitHook(context),
   new PeersHook(context),

@@ -35,6 +35,10 @@ export class Node {
   readonly disks = new Set<string>();
   unplug: (force: boolean) => Promise<void> = works;
   readonly discarded: string[] = [];
+  /** Laid over the runtime's methods. */
+  machine: Pick<Runtime, "retryFullDisks" | "growDisks"> = {};
+  /** How a task ends that is killed after its grace. */
+  killedBy: string | null = null;
   supervisor = this.#agent("first");
 
   async show(things = this.#things, orders: Partial<Orders> = {}): Promise<void> {
@@ -52,7 +56,7 @@ export class Node {
 
   /** The runtime knows of the exit, but tells the agent only when the result is called. */
   exitUnheard(code: number, id = "a"): () => void {
-    const exit = { code, signal: null, oom: false };
+    const exit = { code, signal: code === 137 ? this.killedBy : null, oom: false };
     this.seen.set(id, { state: "exited", exit });
     for (const disk of this.disks) if (disk.startsWith(`${id} `)) this.disks.delete(disk);
     return () => this.#exits.get(id)?.(exit);
@@ -120,7 +124,7 @@ export class Node {
         deleteVolume: async (id) => void this.deletedVolumes.push(id),
       },
       secrets: { fetchSecrets: (task) => this.secrets.fetchSecrets(task), rewriteOf: (task) => this.secrets.rewriteOf(task) },
-      runtimeOf: async () => runtime,
+      runtimeOf: async () => ({ ...runtime, ...this.machine }),
       checkHealth: (_task, _signal, kind = "health") => this[kind](),
       onChange: () => this.onChange(),
     };
