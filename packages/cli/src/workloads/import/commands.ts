@@ -3,7 +3,7 @@ import { tableAndJson } from "../../base/terminal/flags.ts";
 
 export const importCommand: CommandSpec = {
   path: ["workload", "import"],
-  summary: "Convert a machine of VMware, VirtualBox or Proxmox",
+  summary: "Convert a machine of VMware, VirtualBox, Proxmox or libvirt",
   about:
     "It writes a workload file and qcow2 disks, and names what it could not carry\n" +
     "over. It needs qemu-img and no cluster. Then run that file.\n" +
@@ -11,9 +11,10 @@ export const importCommand: CommandSpec = {
   examples: [
     { line: "aether workload import shop.ova", about: "writes shop.toml and its disks" },
     { line: "aether workload import 100.conf --to shop", about: "Proxmox, into a folder" },
+    { line: "aether workload import shop.xml", about: "from virsh dumpxml shop" },
     { line: "aether workload import disk.vmdk --name shop", about: "a disk alone" },
   ],
-  args: [{ name: "file", about: "an .ova, an .ovf, Proxmox's .conf, or a disk", completion: "file" }],
+  args: [{ name: "file", about: "an .ova, an .ovf, Proxmox's .conf, libvirt's .xml, or a disk", completion: "file" }],
   flags: [
     { name: "name", kind: "text", placeholder: "NAME", about: "instead of the machine's own name" },
     { name: "to", kind: "text", placeholder: "FOLDER", about: "where to write (the current folder)", completion: "file" },

@@ -67,13 +67,12 @@ describe.skipIf(spawnSync("qemu-img", ["--version"]).status !== 0)("an import", 
       disk_bus: "sata",
       nic_model: "e1000e",
       network: { name: "vm-network", mac: "00:50:56:9A:01:02", address: "dhcp" },
+      nics: [{ network: "backup" }],
       volumes: [{ path: "/", size: "4MiB" }, { image: "./buro-server-01-disk2.qcow2" }, { size: "5GiB" }],
     });
     expectSame("system.raw", "buro-server-01-disk1.qcow2");
     expectSame("data.raw", "buro-server-01-disk2.qcow2");
-    expect(said).toMatch(
-      /not carried over:.*TPM.*card on Backup.*USB controller.*OVF environment.*network set vm-network.*secret set \S+tpm/s,
-    );
+    expect(said).toMatch(/not carried over:.*TPM.*USB controller.*OVF environment.*network set vm-network.*secret set \S+tpm/s);
     expect(aether("run", "out/buro-server-01.toml", "--dry-run").stdout).toContain("is valid");
     expect(aether("workload", "import", "vm.ova", "--to", "out").stderr).toContain("disk1.qcow2 exists");
   });
@@ -96,10 +95,22 @@ describe.skipIf(spawnSync("qemu-img", ["--version"]).status !== 0)("an import", 
     expectRefusal("100.conf", "vm-100-disk-0 is cut short");
     sh("cp system.raw vm-100-disk-0");
     const { said, file } = importFile("100.conf", "wiki");
-    expect(file).toMatchObject({ cpu: 4, memory: "4GiB", secure_boot: true, disk_bus: "virtio", nic_model: "virtio" });
+    expect(file).toMatchObject({ cpu: 4, memory: "4GiB", secure_boot: true, disk_bus: "scsi", nic_model: "virtio" });
     expect(said).toMatch(/debian.iso.*hostpci0.*snapshots.*network set vmbr0-20 .* --vlan 20/s);
     expectSame("system.raw", "wiki-disk1.qcow2");
     expectSame("data.raw", "wiki-disk2.qcow2");
+  });
+
+  it("of libvirt's XML finds the disks beside it, and gives a file that is valid", () => {
+    writeFileSync(at("gate"), readFixture("libvirt.xml"));
+    expectRefusal("gate", "gate.qcow2 is missing");
+    sh("qemu-img convert -O qcow2 system.raw gate.qcow2; cp data.raw gate-data");
+    const { said, file } = importFile("gate", "gate-01");
+    expect(file["volumes"]).toMatchObject([{ path: "/", driver: "qcow2" }, { driver: "qcow2" }]);
+    expect(said).toMatch(/network set br0-20 .* --vlan 20\n.*network set eno2/);
+    expectSame("system.raw", "gate-01-disk1.qcow2");
+    expectSame("data.raw", "gate-01-disk2.qcow2");
+    expect(aether("run", "out/gate-01.toml", "--dry-run").stdout).toContain("is valid");
   });
 
   it.each(["monolithicFlat", "twoGbMaxExtentSparse"])(

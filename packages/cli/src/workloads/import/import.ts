@@ -130,12 +130,13 @@ async function writeOutput(
 }
 
 function report(plan: Description & { readonly files: readonly string[] }, isDry: boolean): string {
-  const { text, files, notCarriedOver, assumed, network, tpmSecret } = plan;
+  const { text, files, notCarriedOver, assumed, networks, tpmSecret } = plan;
   const list = (heading: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [heading, ...lines.map((line) => `  ${printable(line)}`)];
-  const vlan = network?.vlan == null ? "" : ` --vlan ${network.vlan}`;
-  const declare =
-    network === null ? [] : [`aether workload network set ${network.name} --interface BRIDGE --subnet SUBNET${vlan}`];
+  const declare = networks.map(
+    ({ name, vlan }) =>
+      `aether workload network set ${name} --interface BRIDGE --subnet SUBNET${vlan === null ? "" : ` --vlan ${vlan}`}`,
+  );
   const keyFile = `${tpmSecret?.replace("/", "-")}.key`;
   const setKey = tpmSecret === null ? [] : [`openssl rand -hex 32 >${keyFile}; aether secret set ${tpmSecret} @${keyFile}`];
   return [

@@ -1,4 +1,4 @@
-/** A virtual machine as another product describes it. The readers of OVF and of Proxmox's files make one. */
+/** A virtual machine as another product describes it. The readers of OVF, and of Proxmox's and libvirt's files, make one. */
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
@@ -10,8 +10,9 @@ export interface ForeignMachine {
   readonly firmware?: "bios" | "uefi" | undefined;
   readonly secureBoot?: boolean;
   readonly tpm?: boolean;
-  /** The guest has booted from a virtio disk, so it has the driver. */
-  readonly hasVirtioDisks?: boolean;
+  /** Undefined: the host's CPU. */
+  readonly cpuModel?: string | undefined;
+  readonly hasLocalClock?: boolean;
   /** The first one boots. */
   readonly disks: readonly ForeignDisk[];
   /** The description does not say which of several disks boots. */
@@ -35,6 +36,15 @@ export interface ForeignDisk {
   readonly file?: ForeignFile | undefined;
   /** With a file: the least that its content must have, or 0. */
   readonly bytes: number;
+  /** Undefined: the description does not say. */
+  readonly controller?: ForeignController | undefined;
+}
+
+export interface ForeignController {
+  /** As the product calls it. */
+  readonly name: string;
+  /** The `disk_bus` that is the same hardware, if there is one. */
+  readonly bus: "virtio" | "scsi" | "sata" | undefined;
 }
 
 export interface ForeignNic {
@@ -42,7 +52,8 @@ export interface ForeignNic {
   readonly network: string | undefined;
   readonly vlan?: string | undefined;
   readonly mac: string | undefined;
-  readonly isVirtio: boolean;
+  /** As the product calls it. Empty: the description does not say. */
+  readonly model: string;
 }
 
 /** The message may hold text of the imported file. */

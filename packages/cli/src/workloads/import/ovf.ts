@@ -10,21 +10,15 @@
  * A device or setting that Aether has no key for is named in the machine's `left`, and the import goes on. A missing disk or file, a disk
  * that is a snapshot, and a size that cannot be read fail the whole descriptor with `cannotImport`.
  */
-import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { parseXml, XmlElement } from "@rgrove/parse-xml";
-import { cannotImport, type ForeignDisk, type ForeignFile, type ForeignMachine, type ForeignNic } from "./machine.ts";
-
-/**
- * An XML element. Its name and the names of its attributes are in lower case and without namespace prefixes, since exporters differ in both.
- * Values keep their case.
- */
-interface Element {
-  readonly name: string;
-  readonly attributes: ReadonlyMap<string, string>;
-  readonly children: readonly Element[];
-  /** Empty for an element with children. */
-  readonly text: string;
-}
+import {
+  cannotImport,
+  type ForeignController,
+  type ForeignDisk,
+  type ForeignFile,
+  type ForeignMachine,
+  type ForeignNic,
+} from "./machine.ts";
+import { attribute, field, findAll, indexBy, parseDescriptor, type Element } from "./xml.ts";
 
 /** The tables that the machines of one descriptor share, each by its id or key. */
 interface Envelope {
@@ -40,7 +34,7 @@ type HostResource = { readonly kind: "disk" | "file"; readonly id: string } | { 
 
 /** The values of `ResourceType` in CIM_ResourceAllocationSettingData that are imported. */
 const importedTypes = { cpu: [3], memory: [4], nic: [10], optical: [15, 16], disk: [17, 31] };
-/** Controllers, a floppy drive and the graphics card are dropped without a word: Aether's machine has its own, or needs none. */
+/** Controllers, a floppy drive and the graphics card are not named here: Aether's machine has its own, or needs none. */
 const replacedTypes = [5, 6, 14, 20, 24];
 /** VMware's channel to the guest is dropped in the same way, and its TPM becomes the machine's `tpm`. */
 const replacedSubtypes = ["vmware.vmci", "vmware.vtpm"];
@@ -85,11 +79,12 @@ function readSystem(system: Element, envelope: Envelope): ForeignMachine {
     firmware: readFirmware(system),
     secureBoot: hasSecureBoot(system),
     tpm: hasTpm(system, devices),
-    disks: disksInBootOrder.map((disk) => readDisk(disk, envelope)),
+    hasLocalClock: hasLocalClock(system),
+    disks: disksInBootOrder.map((disk) => ({ ...readDisk(disk, envelope), controller: readController(disk, devices) })),
     isBootDiskGuessed: disks.length > 1 && bootDisk === undefined,
     cdrom: media[0],
     nics: readNics(system, devices),
-    left: listLeftOut(devices, media, envelope),
+    left: [...listLeftOut(devices, media, envelope), ...listAllocations(devices)],
   };
 }
 
@@ -106,6 +101,14 @@ function listLeftOut(devices: readonly Element[], media: readonly ForeignFile[],
   if (keys.length > 0) left.push(`the OVF environment, with ${keys.length} properties such as ${keys[0]}`);
   return left;
 }
+
+/** A reservation or a limit of 0 is none, and so is VMware's limit of -1. */
+const listAllocations = (devices: readonly Element[]): readonly string[] =>
+  devices.flatMap((device) =>
+    ["reservation", "limit"]
+      .filter((name) => Number(field(device, name)) > 0)
+      .map((name) => `the ${name} of ${deviceName(device)}`),
+  );
 
 // Devices
 
@@ -171,21 +174,32 @@ function sortByAddress(unsorted: readonly Element[], allDevices: readonly Elemen
 function readNics(system: Element, devices: readonly Element[]): readonly ForeignNic[] {
   const virtualBox = findVirtualBoxHardware(system);
   const adapters = virtualBox === undefined ? [] : findAll(virtualBox, "adapter");
-  const virtualBoxMacs = adapters
-    .filter((adapter) => attribute(adapter, "enabled") === "true")
-    .map((adapter) => attribute(adapter, "macaddress"));
+  const enabled = adapters.filter((adapter) => attribute(adapter, "enabled") === "true");
   return sortByAddress(ofType(devices, importedTypes.nic), devices).map((nic, position) => {
     const network = field(nic, "connection");
     const usesNat = /^(?:nat)?$/i.test(network);
+    const adapter = enabled[position];
+    // VirtualBox's connection is only a kind, such as "Internal". Two NICs of one kind may be in different networks.
+    const named = position === 0 ? undefined : adapter?.children.find((child) => attribute(child, "name") !== "");
     return {
-      network: usesNat ? undefined : network,
-      mac: field(nic, "address") || virtualBoxMacs[position],
-      isVirtio: /virtio/i.test(field(nic, "resourcesubtype")),
+      network: usesNat ? undefined : `${network} ${attribute(named, "name")}`.trim(),
+      mac: field(nic, "address") || attribute(adapter, "macaddress"),
+      model: field(nic, "resourcesubtype"),
     };
   });
 }
 
 // Disks and CDs
+
+/** VirtualBox calls its SATA controller "AHCI" and its virtio-scsi "VirtioSCSI". VMware calls its SATA controller "vmware.sata.ahci". */
+function readController(disk: Element, devices: readonly Element[]): ForeignController | undefined {
+  const parent = field(disk, "parent");
+  const controller = parent === "" ? undefined : devices.find((device) => field(device, "instanceid") === parent);
+  if (controller === undefined) return undefined;
+  const name = field(controller, "resourcesubtype") || deviceName(controller);
+  if (/virtio.?scsi/i.test(name)) return { name, bus: "scsi" };
+  return { name, bus: /ahci/i.test(name) ? "sata" : undefined };
+}
 
 /** The disk that the first `BootOrderSection` of the type "disk" names. Undefined without such a section, or if it names no disk. */
 function findBootDisk(disks: readonly Element[], system: Element): Element | undefined {
@@ -246,6 +260,14 @@ function readFirmware(system: Element): ForeignMachine["firmware"] {
   if (stated.startsWith("efi")) return "uefi";
   const isKnown = stated !== "" || findVirtualBoxHardware(system) !== undefined;
   return isKnown ? "bios" : undefined;
+}
+
+/** VirtualBox states the clock. VMware gives Windows the local time. */
+function hasLocalClock(system: Element): boolean {
+  const clock = attribute(findAll(system, "rtc")[0], "localorutc");
+  if (clock !== "") return clock === "local";
+  const [section] = findAll(system, "operatingsystemsection");
+  return /^win|windows/i.test(attribute(section, "ostype") || field(section, "ostype") || field(section, "description"));
 }
 
 /** Only VMware's two keys for Secure Boot are read. */
@@ -309,45 +331,3 @@ function parsePower(text: string): number {
   const [base = NaN, exponent = 1] = text.split("^").map(Number);
   return base ** exponent;
 }
-
-// XML
-
-function parseDescriptor(text: string, path: string): Element {
-  try {
-    return simplify(parseXml(text.trimStart()).root!);
-  } catch (error) {
-    throw cannotImport(`${path} is not well-formed XML: ${errorText(error).split("\n")[0]}`);
-  }
-}
-
-function simplify(xml: XmlElement): Element {
-  const attributes = new Map(Object.entries(xml.attributes).map(([name, value]) => [localName(name), value]));
-  const childElements = xml.children.filter((child) => child instanceof XmlElement);
-  const text = childElements.length > 0 ? "" : xml.children.map((child) => ("text" in child ? child.text : "")).join("");
-  return { name: elementName(xml, attributes), attributes, children: childElements.map(simplify), text: text.trim() };
-}
-
-/** The draft 0.9, which old versions of VMware and VirtualBox write, has <Section xsi:type="ovf:DiskSection_Type"> for <DiskSection>. */
-function elementName(xml: XmlElement, attributes: ReadonlyMap<string, string>): string {
-  const name = localName(xml.name);
-  const type = attributes.get("type");
-  const isNamedByType = (name === "section" || name === "content") && type !== undefined;
-  return isNamedByType ? localName(type.replace(/_Type$/, "")) : name;
-}
-
-/** "disksection" of "ovf:DiskSection". */
-const localName = (name: string): string => name.slice(name.indexOf(":") + 1).toLowerCase();
-
-/** The elements with one of these names at any depth, in the order of the file. The search does not enter an element that it has found. */
-const findAll = (root: Element, ...names: readonly string[]): readonly Element[] =>
-  root.children.flatMap((child) => (names.includes(child.name) ? [child] : findAll(child, ...names)));
-
-/** The text of the first child with this name. Empty if the child or the element is missing. */
-const field = (element: Element | undefined, name: string): string =>
-  element?.children.find((child) => child.name === name)?.text ?? "";
-
-/** Empty if the attribute or the element is missing. */
-const attribute = (element: Element | undefined, name: string): string => element?.attributes.get(name) ?? "";
-
-const indexBy = (elements: readonly Element[], attributeName: string): ReadonlyMap<string, Element> =>
-  new Map(elements.map((element) => [attribute(element, attributeName), element]));

@@ -4,9 +4,11 @@ import { basename, dirname, parse } from "node:path";
 import { plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { decodeOrFail, unreadable } from "../../base/terminal/text-file.ts";
 import { inArchive, inFolder, listArchive, readPart, wholeFile, type FindPart, type Part } from "./appliance.ts";
+import { readLibvirt } from "./libvirt.ts";
 import { cannotImport, type ForeignMachine } from "./machine.ts";
 import { readOvf } from "./ovf.ts";
 import { readProxmox } from "./proxmox.ts";
+import { parseDescriptor } from "./xml.ts";
 
 export interface Export {
   readonly machines: readonly ForeignMachine[];
@@ -55,7 +57,12 @@ export async function readExport(given: string): Promise<Export> {
     const beside: FindPart = async (name) => (await inner(name)) ?? inner(`${folder}/${name}`);
     return readOvfExport(descriptor, beside);
   }
-  if (extension === ".ovf" || /^\W*<\?xml/.test(head.replaceAll("\0", ""))) return readOvfExport(file, find);
+  if (extension === ".ovf") return readOvfExport(file, find);
+  // libvirt writes no XML declaration, and begins the files in /etc/libvirt with a comment.
+  if (extension === ".xml" || /^\W*<(?:\?xml|!--|domain\b)/.test(head.replaceAll("\0", ""))) {
+    const root = parseDescriptor(await readText(file), given);
+    return root.name === "domain" ? { machines: [readLibvirt(root, given)], find, manifest: null } : readOvfExport(file, find);
+  }
   if (extension === ".conf") return { machines: [readProxmox(await readText(file), given)], find, manifest: null };
   if (extension === ".vmx" || extension === ".vbox")
     throw cannotImport(`${given} is no export`, "export the machine as OVA, or import its .vmdk");

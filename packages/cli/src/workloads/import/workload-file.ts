@@ -1,5 +1,6 @@
 /** The workload file for a foreign machine, and what a person should know of it. */
 import { hash } from "node:crypto";
+import { furtherNicsMax } from "@aether/core/internal/workloads/spec/network";
 import { stringify } from "smol-toml";
 import { cannotImport, type ForeignMachine, type ForeignNic } from "./machine.ts";
 
@@ -16,8 +17,15 @@ export interface Description {
   readonly text: string;
   readonly notCarriedOver: readonly string[];
   readonly assumed: readonly string[];
-  /** The network that an operator must declare before the machine runs. */
-  readonly network: { readonly name: string; readonly vlan: number | null } | null;
+  /** The network of the first NIC. */
+  readonly network: Network | null;
+  /** All that an operator must declare before the machine runs. */
+  readonly networks: readonly Network[];
+}
+
+interface Network {
+  readonly name: string;
+  readonly vlan: number | null;
 }
 
 const MiB = 2 ** 20;
@@ -39,7 +47,7 @@ export function toName(text: string, prefix: string): string {
   return `${name.slice(0, nameLengthMax - digest.length - 1).replace(/-$/, "")}-${digest}`;
 }
 
-function nameNetwork(nic: ForeignNic | undefined): Description["network"] {
+function nameNetwork(nic: ForeignNic | undefined): Network | null {
   if (nic?.network === undefined) return null;
   const vlan = /^\d{1,4}$/.test(nic.vlan ?? "") ? Number(nic.vlan) : null;
   return { name: toName(vlan === null ? nic.network : `${nic.network}-${vlan}`, "net"), vlan };
@@ -52,10 +60,11 @@ export function describeMachine(
   cdrom?: string,
 ): Description {
   const [root, ...further] = disks;
-  const [nic, ...furtherNics] = machine.nics;
   if (root === undefined || (root.file ?? cdrom) === undefined) throw cannotImport(`${name} has no disk or CD to boot from`);
   const { cpus = 2, memoryBytes = 2 * GiB, firmware = root.needsUefi ? "uefi" : "bios", tpm = false } = machine;
-  const network = nameNetwork(nic);
+  const { keys: nicKeys, networks, left: leftOfNics } = convertNics(machine.nics);
+  // Every system of the last fifteen years has a driver for SATA.
+  const bus = machine.disks[0]?.controller?.bus ?? "sata";
   const tpmSecret = tpm ? `${name}/tpm` : null;
   const beside = (file: string | undefined): string | undefined => file && `./${file}`;
   const file = {
@@ -64,28 +73,31 @@ export function describeMachine(
     image: beside(root.file),
     cdrom: beside(cdrom),
     cpu: cpus,
+    cpu_model: machine.cpuModel,
     memory: spellSize(memoryBytes),
     firmware,
     ...(machine.secureBoot === true && firmware === "uefi" && { secure_boot: true }),
     ...(tpmSecret !== null && { tpm, tpm_key: `\${secrets:${tpmSecret}}` }),
-    // Every system of the last fifteen years has drivers for SATA and e1000e.
-    disk_bus: machine.hasVirtioDisks === true ? "virtio" : "sata",
-    nic_model: nic?.isVirtio === true ? "virtio" : "e1000e",
+    ...(machine.hasLocalClock === true && { clock: "local" }),
+    disk_bus: bus,
     display: true,
-    ...(network && { network: { name: network.name, mac: nic?.mac || undefined, address: "dhcp" } }),
+    ...nicKeys,
     // As long as Proxmox waits. After the default of 30 s a database or Windows would be killed while it shuts down.
     stop: { grace: "3m" },
-    // Without a volume at /, a stop would discard what the machine has written.
+    // Without a volume at /, a stop would discard what the machine has written. qcow2 takes snapshots on any file system.
     volumes: [
       { name: "root", path: "/", size: spellSize(root.bytes) },
       ...further.map((disk, at) => ({ name: `disk${at + 2}`, image: beside(disk.file), size: spellSize(disk.bytes) })),
-    ],
+    ].map((volume) => ({ ...volume, driver: "qcow2" })),
   };
+  const otherControllers = machine.disks.flatMap(({ controller }) => (controller?.bus === bus ? [] : (controller?.name ?? [])));
   const notCarriedOver = [
     ...(firmware === "uefi" ? ["UEFI's boot entries and keys: the disk boots by \\EFI\\BOOT\\BOOTX64.EFI"] : []),
     ...(tpm ? ["the TPM's content: an encrypted disk will ask for its recovery key"] : []),
-    ...furtherNics.map((each) => `the further network card on ${each.network ?? "NAT"}`),
-    ...(network !== null && !nic?.mac ? ["the MAC address, which the export lacks"] : []),
+    ...[...new Set(otherControllers)].map(
+      (each) => `the disk controller ${each}: its disks are on ${bus}, and may get other names`,
+    ),
+    ...leftOfNics,
     ...machine.left,
   ];
   const assumed = [
@@ -94,5 +106,35 @@ export function describeMachine(
     ...(machine.isBootDiskGuessed === true ? [`${machine.disks[0]?.file?.name ?? "the first disk"} boots`] : []),
     ...(machine.firmware === undefined ? [`firmware = "${firmware}", by the disk's partitions`] : []),
   ];
-  return { text: stringify(file), notCarriedOver, assumed, network, tpmSecret };
+  return { text: stringify(file), notCarriedOver, assumed, network: nameNetwork(machine.nics[0]), networks, tpmSecret };
+}
+
+/** Every system of the last fifteen years has a driver for e1000e. */
+const modelOf = (nic: ForeignNic | undefined): string => (/virtio/i.test(nic?.model ?? "") ? "virtio" : "e1000e");
+
+/** Only a machine's first NIC can be in the private network, which stands for the product's NAT. */
+function convertNics([first, ...others]: readonly ForeignNic[]) {
+  const network = nameNetwork(first);
+  const mac = first?.mac || undefined;
+  const further = others.filter((nic) => nic.network !== undefined).slice(0, furtherNicsMax);
+  const nics = further.map((nic) => ({
+    network: nameNetwork(nic)?.name,
+    mac: nic.mac || undefined,
+    ...(modelOf(nic) !== modelOf(first) && { model: modelOf(nic) }),
+  }));
+  const keys = {
+    nic_model: modelOf(first),
+    ...(network === null ? { mac } : { network: { name: network.name, mac, address: "dhcp" } }),
+    ...(nics.length > 0 && { nics }),
+  };
+  const kept = [first ?? [], further].flat();
+  const cardOf = (nic: ForeignNic): string => `network card on ${nic.network ?? "NAT"}`;
+  const otherModels = kept.filter((nic) => !/virtio|^e1000e$|^$/i.test(nic.model)).map(({ model }) => model);
+  const left = [
+    ...others.filter((nic) => !further.includes(nic)).map((nic) => `the further ${cardOf(nic)} ${nic.mac ?? ""}`.trim()),
+    ...kept.filter((nic) => !nic.mac).map((nic) => `the MAC address of the ${cardOf(nic)}, which the export lacks`),
+    ...[...new Set(otherModels)].map((model) => `the card model ${model}: such a card is an e1000e`),
+  ];
+  const byName = new Map(kept.flatMap((nic) => nameNetwork(nic) ?? []).map((each) => [each.name, each]));
+  return { keys, networks: [...byName.values()], left };
 }
