@@ -33,6 +33,17 @@ export const longSuites: readonly Suite[] = [
     covers: ["packages/node/src/agent/workloads/runtime", "packages/node/src/agent/storage", ".ci/tools"],
   },
   {
+    name: "careful-updates",
+    about: "three instances with volumes through a bad release, a gate and a held drain",
+    cost: "core",
+    process: ["packages/cli/src/delivery/deploy/careful.process.test.ts"],
+    covers: [
+      "packages/core/src/workloads/scheduler",
+      "packages/core/src/delivery/application",
+      "packages/node/src/agent/delivery/addresses",
+    ],
+  },
+  {
     name: "lab",
     about: "two emulated machines, from empty disks to nodes",
     cost: "alone",

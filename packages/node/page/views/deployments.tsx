@@ -10,7 +10,12 @@
  * 1/10,000, and `shareText` writes them as percentages.
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
+import type {
+  DeploymentShown,
+  DeploymentSummary,
+  InstanceProgress,
+  SideShown,
+} from "@aether/core/internal/delivery/application/shapes";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { ComponentChild } from "preact";
@@ -213,6 +218,7 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
         {/* A deployment that was taken back is at no step, and one at "100%" would look complete. */}
         {!isTakenBack && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
       </div>
+      {deployment.instances && <Instances of={deployment.instances} />}
       <div class="columns">
         <Sides deployment={deployment} judgement={judgement} />
         <Card title="Timeline">
@@ -233,6 +239,33 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
     </>
   );
 }
+
+/** Of a service with volumes, whose instances are replaced one after another. */
+function Instances({ of }: { readonly of: readonly InstanceProgress[] }) {
+  return (
+    <Card title="Instances">
+      <ol class="lines">
+        {of.map(({ name, stage, text }) => (
+          <li>
+            <Mark tone={stageTones[stage]} />
+            <p>
+              {name} {text}
+            </p>
+          </li>
+        ))}
+      </ol>
+    </Card>
+  );
+}
+
+const stageTones = {
+  pending: "idle",
+  stopping: "busy",
+  starting: "busy",
+  proving: "busy",
+  failing: "bad",
+  done: "good",
+} as const;
 
 /** Such as "gate, 25% for 10 min". */
 function stepTitle({ split, observeMs, gate }: DeploymentShown["steps"][number]): string {

@@ -108,7 +108,7 @@ function runsOf(load: NodeLoad | undefined): string {
 }
 
 function Node({ id }: { readonly id: string }) {
-  const read = useWorld<NodeAnswer>(apiPaths.nodes.get(id), ["node", "agent", "pool"]);
+  const read = useWorld<NodeAnswer>(apiPaths.nodes.get(id), ["node", "agent", "pool", "placement"]);
   const health = shown().nodes.find(([name]) => name === id)?.[4];
   // All these nouns use the node's name as their id. `instance` is its machine at a cloud.
   const things = ["node", "agent", "fence", "power", "instance", "entrance"].map((noun) => `${noun}/${id}`);
@@ -127,6 +127,7 @@ function Node({ id }: { readonly id: string }) {
               of={{
                 Role: [roleOf(id), ...(roles.length > 1 ? ["agent"] : [])].join(", "),
                 Duty: duty.replace("-", " "),
+                "Drain waits": agent?.drainWaits,
                 Contact: contact,
                 Reason: reason,
                 Address: address,

@@ -1,20 +1,37 @@
 /** Says when a drain waits to protect a workload's availability. The rule itself is in core's `scheduler/availability-budget.ts`. */
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
 import { tiesTo } from "./read.ts";
 
 /** Why this ready instance may not stop now. Undefined if it may. */
-export function explainHeldStop({ node, ready: isReady }: InstanceShown, workload: WorkloadShown): string | undefined {
-  const { name, desired, ready, spec, instances, volumes } = workload;
+export function explainHeldStop(instance: InstanceShown, workload: WorkloadShown): string | undefined {
+  const { node, ready: isReady } = instance;
+  const { name, desired, ready, spec, instances, volumes, minAvailable } = workload;
+  if (isReady && minAvailable !== undefined) return explainFloor(instance, workload, minAvailable);
   const down = desired - ready;
   if (!isReady || down < spec.maxUnavailable) return undefined;
   // Instances that wait for their data on this very node come back only after the drain, so they do not hold it up.
   const withDataHere = new Set(volumes.filter((each) => tiesTo(node, each)).map(({ id }) => id.slice(0, id.lastIndexOf("."))));
-  for (const instance of instances) if (instance.ready) withDataHere.delete(instance.name);
+  for (const each of instances) if (each.ready) withDataHere.delete(each.name);
   if (withDataHere.size >= down) return undefined;
   return `${down} of ${name} not ready, and ${limitText(workload)}`;
 }
 
-/** A service's `min_available` reaches its workload as `maxUnavailable`, so nothing here tells which of the two its blueprint has. */
+/** The instances before this one that stay down on its node have stopped by then. A primary is the last of them. */
+function explainFloor(instance: InstanceShown, workload: WorkloadShown, minAvailable: number): string | undefined {
+  const { name, fullName = name, ready, spec, instances, volumes } = workload;
+  const staysDown = spec.template.stay === true || volumes.some((each) => tiesTo(instance.node, each));
+  const here = instances.filter((each) => each.ready && each.node === instance.node);
+  const inOrder = here.toSorted((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
+  const stoppedBefore = staysDown ? inOrder.findIndex((each) => each.name === instance.name) : 0;
+  if (ready - stoppedBefore > minAvailable) return undefined;
+  const readyLeft = Math.min(ready, minAvailable) - 1;
+  return `${fullName} has min_available = ${minAvailable}, and would be left with ${readyLeft} ready`;
+}
+
+const isPrimary = ({ roles }: InstanceShown): boolean => roles?.includes(primaryRole) === true;
+
+/** Members before 0.7.0 send a service's `min_available` only as its workload's `maxUnavailable`. */
 export const limitText = ({ desired, spec: { service, maxUnavailable } }: WorkloadShown): string =>
   service === undefined
     ? `max_unavailable is ${maxUnavailable}`

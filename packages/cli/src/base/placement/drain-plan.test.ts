@@ -65,6 +65,19 @@ it("a drain says that it waits for the availability of a service whose other ins
   expect(await planDrain(clusterWith({ ...database, volumes: volumesWith("n1") }), ["n1"])).toMatchObject([{ action: "stop" }]);
 });
 
+it("a drain says which of a node's instances min_available will hold, and that is the primary", async () => {
+  const instance = { workload: "db", node: "n1", state: "running", ready: true };
+  const instances = [
+    { ...instance, name: "db.0", roles: ["primary"] },
+    { ...instance, name: "db.1" },
+  ];
+  const api = clusterWith({ kind: "process", desired: 3, ready: 3, minAvailable: 2, instances, ...local });
+  expect(await planDrain(api, ["n1"])).toMatchObject([
+    { action: "wait", text: expect.stringContaining("db has min_available = 2, and would be left with 1 ready") },
+    { action: "stop" },
+  ]);
+});
+
 it("a drain warns of the machines that it will switch off, of what stays down, and of nothing else", async () => {
   expect(await warnOfStops(clusterWith({}, { blocker: firecracker, rootDisk: "lost" }), ["n1"])).toBe(
     `warning: the machine db.0 stops, and boots on another node, since it cannot migrate: ${firecracker}; its root disk is lost\n`,

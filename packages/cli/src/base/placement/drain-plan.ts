@@ -121,9 +121,12 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
   const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
   const move = followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";
-  const held = stays && kind !== "vm" ? explainHeldStop(instance, workload) : undefined;
-  if (held !== undefined)
-    return { action: "wait", text: `runs on, and the drain waits: ${held}; then it ${stop}`, staysDown: true };
+  const stopsFirst = stays || spec.template.singleton || spec.template.volumes.length > 0;
+  const held = stopsFirst && kind !== "vm" ? explainHeldStop(instance, workload) : undefined;
+  if (held !== undefined) {
+    const text = `runs on, and the drain waits: ${held}; then it ${stays ? stop : move}`;
+    return { action: "wait", text, ...(stays && { staysDown: true }) };
+  }
   if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: move };
   const loss = describeLoss(instance);
   if (spec.onDrain === "stop") return stopping(`${stop}, since on_drain is "stop"${loss}`);

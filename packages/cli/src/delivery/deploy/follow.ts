@@ -12,7 +12,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
-import { nextText, stateLine, stuckText } from "./text.ts";
+import { instanceLine, nextText, stateLine, stuckText } from "./text.ts";
 import { giveUpIfUnrunnable } from "./unrunnable.ts";
 
 export interface Following {
@@ -62,6 +62,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
   if (following.call.switched("detach")) return await read();
   const progressLine = progressLines(following.shell.errIsTerminal);
   const stuckPolls = new Map<string, number>();
+  const reportInstances = instanceReporter();
   // Without --timeout this waits for ever, because a deployment has deadlines of its own.
   return await followUntil(
     following,
@@ -71,6 +72,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
     async (tell) => {
       const all = await read();
       for (const one of all) {
+        reportInstances(one, tell);
         const text = stuckText(one);
         if (text === undefined) continue;
         const polls = (stuckPolls.get(one.id) ?? 0) + 1;
@@ -88,6 +90,19 @@ async function followDeployments(following: Following, ids: readonly string[], g
       return isOver || rests || (waitsForStart && goal !== "end") ? { ready: all } : { waiting: progressLine(all, tell) };
     },
   );
+}
+
+/** Tells each change of an instance once. At first it tells only of the instances that are being replaced. */
+export function instanceReporter(): (deployment: DeploymentShown, tell: (line: string) => void) => void {
+  const told = new Map<string, string>();
+  return ({ instances = [] }, tell) => {
+    for (const instance of instances) {
+      const line = instanceLine(instance);
+      const hasChanged = told.has(instance.name) ? told.get(instance.name) !== line : instance.stage !== "done";
+      told.set(instance.name, line);
+      if (hasChanged && instance.stage !== "pending") tell(line);
+    }
+  };
 }
 
 /** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */

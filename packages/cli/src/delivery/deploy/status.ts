@@ -49,7 +49,8 @@ async function readStatus(api: Api, id: string): Promise<Status> {
 }
 
 /** Without a terminal, `--watch` prints only when this text changes. It leaves out the counts, which change with every request. */
-const gist = (all: readonly Status[]): string => all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at}`).join();
+const gist = (all: readonly Status[]): string =>
+  all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at} ${one.instances?.map(({ stage }) => stage).join()}`).join();
 
 function formatStatus(status: Status, withTimeline: boolean, shell: Shell): string {
   const next = status.state === "observing" ? undefined : (nextText(status) ?? stuckText(status));

@@ -9,6 +9,7 @@ import type {
   DeploymentShown,
   DeploymentSummary,
   DeployPlan,
+  InstanceProgress,
   ServiceShown,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
@@ -98,7 +99,8 @@ export const stateLine = (deployment: DeploymentSummary): string =>
   `${shownName(deployment.id, deployment.fullName)} ${stateText(deployment)}`;
 
 /** The words that follow a deployment's id, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
-export function stateText({ state, split, step, steps, reason, waitsFor, from }: DeploymentSummary): string {
+export function stateText(deployment: DeploymentSummary): string {
+  const { state, split, step, steps, reason, waitsFor, from } = deployment;
   const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const because = reason === "" ? "" : `: ${printable(reason)}`;
   // `from` is the stable release that the deployment started from. A first release has none, and so no old instances.
@@ -113,6 +115,9 @@ export function stateText({ state, split, step, steps, reason, waitsFor, from }:
     case "observing":
       return `is observing ${percent(split)}${whichStep}`;
     case "waiting":
+      // A release in place serves from old and new instances at once, and has no share.
+      if (deployment.workload === deployment.service)
+        return waitsFor === "paused" ? `is ${printable(reason)}` : `is waiting${because}`;
       // The reason of a pause itself says that the deployment is paused, so it stands in the place of "waiting".
       if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
       return `is waiting at ${percent(split)}${because}`;
@@ -132,6 +137,9 @@ export function stateText({ state, split, step, steps, reason, waitsFor, from }:
       return `has failed${because}`;
   }
 }
+
+/** "shop/db.0 is starting with release 2". */
+export const instanceLine = ({ name, text }: InstanceProgress): string => `${name} ${printable(text)}`;
 
 /** The command that a person can type now. Undefined unless the deployment is holding, waiting or observing. */
 export function nextText({ state, waitsFor, id }: DeploymentSummary): string | undefined {
@@ -169,6 +177,7 @@ export function statusText(deployment: DeploymentShown, live: Judgement | null, 
     `strategy  ${strategy}: ${stepsText(steps)}`,
   ];
   if (comparison !== null) lines.push(`verdict   ${paintState(comparison.verdict, paint)}: ${comparison.why}`);
+  for (const instance of deployment.instances ?? []) lines.push(`instance  ${instanceLine(instance)}`);
   const columns: readonly SideColumn[] = [
     { title: "STABLE", side: stable, counts: comparison?.stable },
     { title: "CANDIDATE", side: candidate, counts: comparison?.candidate },

@@ -33,7 +33,8 @@ export async function chosenReboot(api: Api, call: Invocation): Promise<string> 
   return chosen.id;
 }
 
-export function nodeText({ name, state, until, undrains, waitsFor, why }: RebootNode): string {
+export function nodeText({ name, state, until, undrains, waitsFor, protects, why }: RebootNode): string {
+  if (protects !== undefined) return `waits: ${printable(protects)}`;
   const limit = until === null ? "" : `, until ${momentText(until)}`;
   const texts = {
     checking: `waits for its agent's answer${limit}`,
@@ -75,8 +76,9 @@ function changeLines(shell: Shell): (reboot: RebootAnswer) => void {
   const told = new Map<string, string>();
   return ({ nodes }) => {
     for (const node of nodes) {
-      if (["checking", "queued", "skipped", told.get(node.name)].includes(node.state)) continue;
-      told.set(node.name, node.state);
+      const change = node.protects ?? node.state;
+      if (["checking", "queued", "skipped", told.get(node.name)].includes(change)) continue;
+      told.set(node.name, change);
       shell.err(`${momentText(node.since)}  ${node.name}  ${node.state}: ${nodeText(node)}\n`);
     }
   };

@@ -75,6 +75,11 @@ export function formatPlan(plan: RolloutPlanAnswer, wide: boolean, columns: numb
     lines([`${deployment} ${direction === "back" ? "back from" : "to"} ${system.label}: ${summary}`]),
     targets.length === 0 ? "" : `${lines([pace.join("; ")])}\n${renderTable(table, groups, wide, columns)}`,
     section("instances that will be down while their node is drained:", downLines(targets, wide), wide),
+    section(
+      "these will wait to protect a service:",
+      targets.flatMap(({ node, protects }) => (protects === undefined ? [] : [[`  ${node}: ${protects}`]])),
+      wide,
+    ),
     section("local changes that will be lost (drift):", targets.filter(({ driftCount }) => driftCount > 0).map(driftLines), wide),
     section(
       "these will refuse it, which stops the rollout; mend them, or: aether node pin NODE",

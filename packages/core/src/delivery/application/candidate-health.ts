@@ -2,7 +2,9 @@
 import type { DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";
+import { isStateful } from "../../workloads/scheduler/careful-update.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
+import { planWorkload } from "../../workloads/scheduler/plan.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import { hasInputs } from "../../workloads/scheduler/succession.ts";
 import { successors } from "../../workloads/successor/state.ts";
@@ -29,6 +31,18 @@ export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): 
       (all) => all.length >= refusalsMax && all.every(({ row }) => row.ended === "refused"),
     ) ?? [];
   return refused && `${nameOf(refused)} could not be started: ${statusText(refused)}`;
+}
+
+/**
+ * Why a careful update has failed at the first crash; undefined if it has not. A second crash might come only after the next instance is
+ * replaced. Once no ready instance of the stable release is left to protect, the usual limit holds.
+ */
+export function firstCrash(stable: Side, { placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+  if (stable.ready.length === 0) return undefined;
+  const crashed = placements.find(({ row }) => row.placed.at >= requestedAt && (row.report?.state.restarts ?? 0) > 0);
+  if (crashed === undefined) return undefined;
+  const why = statusText(crashed);
+  return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"}: ${why}`;
 }
 
 /** The time at which the deployment fails if nothing changes, and the reason to record then. */
@@ -80,12 +94,24 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
     if (report === null || report.fault === null) return [];
     return { at: row.since + startMs, reason: () => `${node} could not load ${id}: ${report.fault}` };
   });
-  // The last instance to become ready must first run for `healthyMs`, so this deadline always lies beyond that.
   const stalled = {
-    at: Math.max(row.since, ...side.ready.map(({ at }) => at)) + Math.max(deadlineMs, row.rollout.healthyMs + 1),
+    at: stalledAt(side, row),
     reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
   };
   return [...late, ...unloaded].reduce((first, each) => (each.at < first.at ? each : first), stalled);
+}
+
+/** When the side has made no progress for too long. The last instance to become ready must first run for `healthyMs`. */
+export function stalledAt({ ready, release }: Side, { since, rollout: { deadlineMs, healthyMs } }: DeploymentRow): number {
+  // In a stateful service the next instance only begins to stop after that time.
+  const waitMs = isStateful(release.spec) && ready.length > 0 ? healthyMs + deadlineMs : Math.max(deadlineMs, healthyMs + 1);
+  return Math.max(since, ...ready.map(({ at }) => at)) + waitMs;
+}
+
+/** When the instances that the side has so far will have run for long enough. Infinity without any, and while one is not ready. */
+export function firstProvenAt({ ready, placements }: Side, { rollout }: DeploymentRow): number {
+  const isOneUnready = placements.filter(({ row }) => isActive(row)).length > ready.length;
+  return ready.length === 0 || isOneUnready ? Infinity : Math.max(...ready.map(({ at }) => at)) + rollout.healthyMs;
 }
 
 /** When all of the side's instances will have run for long enough. Infinity while one is missing. */
@@ -100,15 +126,17 @@ export function preparationText(world: World, side: Side, now: number): string {
 /** What keeps an instance from being placed or from becoming ready. */
 export function findBlocker(world: World, { workload, placements }: Side, now: number): string | undefined {
   const stored = world.get(workloads, workload);
+  const plan = stored && planWorkload(world, stored, now);
   const waiting =
     stored &&
-    summariseWorkload(world, stored, now)
+    summariseWorkload(world, stored, now, plan)
       .waiting?.reasons.map(({ text }) => text)
       .join("; ");
   const unhealthy = placements.find(
     (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
   );
-  if (waiting !== undefined) return `it waits for a node: ${waiting}`;
+  const floor = [...(plan?.holds.values() ?? [])].find(({ by }) => by === "min-available");
+  if (waiting !== undefined) return `it waits for a node: ${waiting}${floor === undefined ? "" : `; ${floor.why}`}`;
   if (unhealthy !== undefined) return `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
   const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(world, row));
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;

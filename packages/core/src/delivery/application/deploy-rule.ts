@@ -25,7 +25,7 @@ import type { DeclaredJob } from "../release/job.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
-import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
+import { stepsFault, type Rollout } from "../release/rollout.ts";
 import { level7ReleaseKeys, routePortFault } from "../release/route-ports.ts";
 import { levelRefusal, routesRefusal } from "../routing/change.ts";
 import { pathFault } from "../routing/path.ts";
@@ -43,6 +43,7 @@ import { forgottenLeftovers } from "./deployment-retention.ts";
 import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
 import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
+import { chooseRollout, floorRefusal } from "./choose-rollout.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { guardWarnings, handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -186,15 +187,10 @@ function planChange(world: World, declared: BoundService, force: boolean | undef
 const comparableTo = ({ spec }: ServiceRelease, content: Content): Content => withCheckRoute(content, spec.template.checkRoute);
 
 function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {
-  const { name, content, settings } = declared;
+  const { name, content } = declared;
   const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
-  // Shifting traffic in steps needs a stable side beside the candidate. A first release has none, nor has one in place that follows another
-  // in place, nor a stopped service. These get the fast rollout, which starts all instances and then switches all traffic at once.
-  const stable = row?.stable ?? null;
-  const hasNoStableSide = stable === null || row?.isStopped === true || (stable.inPlace && content.inPlace);
-  const rollout = hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
-  return { declared, row, action: "release", release, rollout };
+  return { declared, row, action: "release", release, rollout: chooseRollout(world, declared, row) };
 }
 
 /** Checks the service's name, then its declaration by itself, then its release against the cluster, and last its scaling policy. */
@@ -208,7 +204,8 @@ function serviceRefusal(world: World, context: DecideContext, command: Deploy, c
 
   // A tenant's new service may not take a name that a workload without a tenant uses.
   const usedName = row === undefined ? usedNameRefusal(world, context.actor, name) : null;
-  const refusal = usedName ?? validateRelease(world, context, name, release, command.dryRun);
+  const floor = change.action === "release" ? floorRefusal(world, declared, row) : null;
+  const refusal = usedName ?? floor ?? validateRelease(world, context, name, release, command.dryRun);
   if (refusal === null) return scalingRefusal(world, context.actor, settings, command.dryRun);
   // If another service of this application has one of the routes, a conflict gets the hint on how to hand a route over.
   const hint = refusal.reason === "conflict" ? handoverHint(world, command.id, name, content.routes) : undefined;

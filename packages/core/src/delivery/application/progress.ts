@@ -7,17 +7,22 @@ import type { World } from "../../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
+import { isGateClosed } from "../../workloads/scheduler/careful-update.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { ServiceReleased } from "./events.ts";
 import {
   brokenBy,
+  firstCrash,
   firstHoldDeadline,
+  firstProvenAt,
+  nameOf,
   preparationDeadline,
   outageDeadline,
   provenAt,
+  stalledAt,
   unreadyDeadline,
 } from "./candidate-health.ts";
-import type { Side, Sides } from "./sides.ts";
+import { isCareful, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { hasOnly } from "./workload-plan.ts";
 
@@ -73,18 +78,22 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
     sides.stable === undefined
       ? firstHoldDeadline(world, candidate, row, now)
       : (outageDeadline(candidate, row) ?? unreadyDeadline(candidate, row));
+  const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
   const reason =
-    routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
+    routesFault ?? brokenBy(candidate, row) ?? crash ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
 }
 
 const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: Side) => Next>>> = {
-  preparing({ world, now, deployment, isDue }, candidate) {
+  preparing({ world, now, sides, deployment, isDue }, candidate) {
     const { row } = deployment;
-    const { gate, split } = stepOf(row);
     if (isDue(provenAt(candidate, row))) {
-      if (!gate || row.approved >= row.step) return [advance(deployment, "candidate-ready", "shifting")];
-      const reason = `a person must approve ${percentText(split)}`;
+      if (!isGateClosed(row)) return [advance(deployment, "candidate-ready", "shifting")];
+      const reason = `a person must approve ${percentText(stepOf(row).split)}`;
+      return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
+    }
+    if (isCareful(sides) && isGateClosed(row) && isDue(firstProvenAt(candidate, row))) {
+      const reason = `${candidate.ready.slice(0, 5).map(nameOf).join(", ")} has passed, and a person must approve the rest`;
       return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
     }
     const { at, reason } = preparationDeadline(world, candidate, row, now);
@@ -142,7 +151,9 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
       return isRouted && hasOnly(world, service.id, running) ? [advance(deployment, "rolled-back", "rolled-back")] : undefined;
     // A broken stable release must not hold up its replacement.
     const hasSuccessor = world.countBy(deployments, "open", service.id) > 1 || service.row.restored !== null;
-    if (!hasSuccessor && !isDue(since + rollout.deadlineMs)) return undefined;
+    // A careful rollback waits after each instance, so its deadline counts from its last progress.
+    const deadline = stable !== undefined && isCareful(sides) ? stalledAt(stable, deployment.row) : since + rollout.deadlineMs;
+    if (!hasSuccessor && !isDue(deadline)) return undefined;
     const candidateStays = running.length > 1;
     const reason = `${why}; the release before is not healthy either${candidateStays ? ", so this one serves on" : ""}`;
     // Its successor may have withdrawn a grant.

@@ -110,6 +110,16 @@ export const DeploymentSummary = named(
 );
 export type DeploymentSummary = typeof DeploymentSummary.Type;
 
+const InstanceProgress = Schema.Struct({
+  /** Such as "shop/db.0". */
+  name: Text,
+  /** `pending`: its turn has not come. `proving`: it is ready, and has to stay so for `healthy_for`. */
+  stage: Schema.Literals(["pending", "stopping", "starting", "proving", "failing", "done"]),
+  /** The words that follow its name, for people. */
+  text: Text,
+});
+export type InstanceProgress = typeof InstanceProgress.Type;
+
 export const DeploymentShown = named(
   "Deployment",
   Schema.Struct({
@@ -117,6 +127,8 @@ export const DeploymentShown = named(
     /** While it is under way. */
     stable: maybe(SideShown),
     candidate: maybe(SideShown),
+    /** While it replaces the instances of a service with volumes, or takes that back. */
+    instances: Schema.optionalKey(Schema.Array(InstanceProgress)),
     /** While something keeps its instances from starting: when it is rolled back if that lasts. */
     rollsBackAt: maybe(Count),
     /** If it was taken back: of an instance or a job that has failed, for as long as the cluster has that placement. */

@@ -11,6 +11,7 @@ import { preparationDeadline, findBlocker, preparationText } from "./candidate-h
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
+import { showInstanceProgress } from "./instance-progress.ts";
 import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
@@ -150,6 +151,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const gate = state === "queued" ? findJobGate(world, service, deployment, now) : undefined;
   const lastLines = findDeploymentLines(world, deployment);
   const stop = state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
+  const instances = candidate && showInstanceProgress(world, sides, deployment.row, now);
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
@@ -160,6 +162,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
+    ...(instances && { instances }),
     rollsBackAt: isHindered ? preparationDeadline(world, candidate, deployment.row, now).at : null,
     ...(lastLines && { lastLines }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,

@@ -5,6 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
+import { isStateful } from "../../workloads/scheduler/careful-update.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service, ServiceRow } from "./state.ts";
@@ -65,6 +66,10 @@ export function computeSides(world: World, service: Service): Sides {
   const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
   return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
 }
+
+/** Whether the deployment replaces instances with volumes in place, each after the one before has proven itself (careful-update.ts). */
+export const isCareful = ({ stable, candidate }: Sides): boolean =>
+  candidate !== undefined && stable?.workload === candidate.workload && isStateful(candidate.release.spec);
 
 /** The ordered split, unless only one side has ready instances: that side then gets all traffic. */
 function effectiveSplit(ordered: number | null, stable: Side, candidate: Side): number | null {

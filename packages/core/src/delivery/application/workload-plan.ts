@@ -1,11 +1,11 @@
 /** Brings a service's workloads to the size of its sides. An instance is stopped only when the proxies have drained it. */
-import { activeOf as activeDeploymentOf } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import type { Content } from "../release/release.ts";
 import { filterDrained } from "../routing/confirmation.ts";
+import { isStateful } from "../../workloads/scheduler/careful-update.ts";
 import { placementPresence } from "../../workloads/scheduler/eligibility.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -60,10 +60,10 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
   const replicas = Math.max(size, ...leaving.map((each) => Number(each.row.slot) + 1));
   const { minAvailable } = row.settings;
   // `min_available` is a floor. It does not ask to replace several members of a database at once, which may cost it its quorum.
-  const isDataUpdated = release.spec.template.volumes.length > 0 && activeDeploymentOf(world, service) !== undefined;
+  const setsBudget = minAvailable !== null && !isStateful(release.spec);
   const spec = {
     ...specFor(service, release, replicas),
-    ...(minAvailable !== null && { maxUnavailable: isDataUpdated ? 1 : Math.max(1, size - minAvailable) }),
+    ...(setsBudget && { maxUnavailable: Math.max(1, size - minAvailable) }),
   };
 
   const serials = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each.row.serial]));

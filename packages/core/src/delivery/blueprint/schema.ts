@@ -96,7 +96,7 @@ export const serviceKeys = {
     is.whole(1, totalMax),
     "2",
     "all but `max_unavailable`",
-    "So many stay ready in a drain or an update, and scaling never goes below it. Instances with volumes are released one at a time.",
+    "So many stay ready in an update, a drain, a rolling reboot or a host rollout, and scaling never goes below it. Instances with volumes are still updated one at a time.",
   ),
   in_place: key(
     is.truth,
@@ -211,7 +211,12 @@ export const deploymentKeys = {
     "5m; rolling 1m; blue-green 10m; immediate 0s",
     "The old instances run on for so long after the last step.",
   ),
-  gate: key(is.truth, "true", "`false`", "A person must approve the last step, which is 100%."),
+  gate: key(
+    is.truth,
+    "true",
+    "`false`",
+    "A person must approve the last step, which is 100%. With volumes: all instances after the first.",
+  ),
   gate_timeout: key(time(1_000), '"1h"', "it waits", "A gate that is not opened in this time rolls back."),
   batch: key(number(1, 100), "50", "`25`", "Rolling: the percentage of instances that each step replaces."),
   observe: key(time(0), '"2m"', '`"30s"`', "Rolling: the time between two batches."),
@@ -242,7 +247,12 @@ export const deploymentKeys = {
     "A step with fewer requests to the candidate does not pass.",
   ),
   evaluate_every: key(is.duration(200, 3_600_000), '"5s"', '`"10s"`', "Between two verdicts."),
-  healthy_for: key(time(0), '"30s"', '`"10s"`', "A new instance must run for so long before it gets a new share."),
+  healthy_for: key(
+    time(0),
+    '"30s"',
+    '`"10s"`',
+    "A new instance must be ready for so long before it gets a new share. With volumes: before the next instance stops.",
+  ),
   healthy_within: key(time(1_000), '"15m"', '`"5m"`', "An instance that is not ready by then fails the release."),
   progress_deadline: key(
     time(1_000),

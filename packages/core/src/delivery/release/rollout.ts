@@ -67,6 +67,12 @@ export const fastRollout = (usual: Rollout): Rollout => ({
   shrinks: false,
 });
 
+/** For an update of instances with volumes. Its one step keeps the gate, which then comes after the first instance. */
+export const carefulRollout = (usual: Rollout): Rollout => ({
+  ...fastRollout(usual),
+  steps: [{ size: whole, split: whole, observeMs: 0, gate: usual.steps.at(-1)?.gate === true }],
+});
+
 export function stepsFault(steps: readonly Step[]): string | undefined {
   const last = steps.at(-1);
   if (last?.split !== whole || last.size !== whole) return "the last step must give the candidate all instances and requests";

@@ -9,6 +9,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { consentFields } from "../../storage/stakes/commands.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
 import type { World } from "../../kernel/world.ts";
+import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
 import { whyDrainWaits } from "../../storage/drbd/drain.ts";
 import { members } from "../../cluster/member/state.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
@@ -64,8 +65,8 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     params,
     query: consistency,
     success: NodeAnswer,
-    read: (world, { params: { name } }) =>
-      withDrainWait(world, inItsPool(world, showNode(world, name))) ??
+    read: (world, { params: { name }, now }) =>
+      withDrainWait(world, inItsPool(world, showNode(world, name)), now) ??
       reject("not_found", `there is no node ${name}`, "GET /v1/nodes shows what there is (aether node list)"),
   }),
   drain: route({
@@ -117,9 +118,9 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
 const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | undefined =>
   node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
 
-function withDrainWait(world: World, node: NodeAnswer | undefined): NodeAnswer | undefined {
+function withDrainWait(world: World, node: NodeAnswer | undefined, now: number): NodeAnswer | undefined {
   if (node?.agent === undefined || world.get(agents, node.name)?.row.evacuating !== true) return node;
-  const drainWaits = whyDrainWaits(world, node.name);
+  const drainWaits = explainHeldDrain(world, node.name, now) ?? whyDrainWaits(world, node.name);
   return drainWaits === null ? node : { ...node, agent: { ...node.agent, drainWaits } };
 }
 

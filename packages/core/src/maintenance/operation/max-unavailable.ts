@@ -3,6 +3,7 @@
  *
  * Invariant: a target that begins leaves no more nodes unavailable than the budget allows, unless it was one of them. The active targets
  * share a failure domain. One member is active in the whole cluster at most, after the agents, and the leader is last.
+ * Among the agents of a wave, and among its members, the nodes that carry a primary go after the others, also after the leader.
  */
 import { describeDisruption, disruptionOf } from "../../cluster/disruption/state.ts";
 import { allMembers } from "../../cluster/member/state.ts";
@@ -13,6 +14,7 @@ import { TargetStepBegun } from "./events.ts";
 import { drains, type Conflict } from "./kind.ts";
 import { beginTarget, type Move, type Pass } from "./move-target.ts";
 import { isMember, leaderOf } from "./node-state.ts";
+import { availabilityConflict, carriesPrimary } from "./service-order.ts";
 import { activeNodesOf, operations, pageSize, type TargetRow } from "./state.ts";
 
 /** What an operation waits for. With a `command`, a person can end the wait. */
@@ -71,8 +73,8 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   const hasAgents = operation.count("queued", operation.row.wave) > queuedMembers.length;
   const skipped = new Set(others);
   const hasRoom = (): boolean => down.size < maxUnavailable;
-  for (const target of hasAgents && hasRoom() ? operation.queue("queued") : []) {
-    if (!skipped.has(target.node) && !isMember(world, target.node)) admit(target);
+  for (const target of hasAgents && hasRoom() ? queuedAgents(pass, skipped) : []) {
+    admit(target);
     if (!hasRoom() || underWay.length >= activeMax || target.domain > (underWay[0]?.domain ?? Infinity)) break;
     // A workload's budget can hold up thousands of targets. The end of an active one brings another pass.
     if (busy.size > 0 && blockers.length >= pageSize) break;
@@ -87,10 +89,33 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   return { moves, blocker: blockers[0] ?? (isOverBudget ? budgetBlocker(pass, others) : null) };
 }
 
-const conflictsOf = ({ world, operation: { kind, row } }: Pass): readonly Conflict[] => [
-  ...(kind.conflicts?.(world, row.spec) ?? []),
-  ...(drains(kind) && kind.staysUp?.(row.spec) !== true ? [copyConflict(world)] : []),
-];
+function conflictsOf(pass: Pass): readonly Conflict[] {
+  const { world, operation } = pass;
+  const own = operation.kind.conflicts?.(world, operation.row.spec) ?? [];
+  return stopsInstances(pass) ? [...own, copyConflict(world), availabilityConflict(world)] : own;
+}
+
+const stopsInstances = ({ operation: { kind, row } }: Pass): boolean => drains(kind) && kind.staysUp?.(row.spec) !== true;
+
+const goesLast = (pass: Pass, { node }: TargetRow): boolean => stopsInstances(pass) && carriesPrimary(pass.world, node);
+
+const countUnprepared = ({ operation }: Pass): number =>
+  operation.count("pending", operation.row.wave) + operation.count("preparing", operation.row.wave);
+
+/** The queued targets that are no members, in their order. Those with a primary come only when no other is left. */
+function* queuedAgents(pass: Pass, skipped: ReadonlySet<string>): Generator<TargetRow> {
+  const deferred: TargetRow[] = [];
+  let hasOthers = false;
+  for (const target of pass.operation.queue("queued")) {
+    if (skipped.has(target.node) || isMember(pass.world, target.node)) continue;
+    if (goesLast(pass, target)) deferred.push(target);
+    else {
+      hasOthers = true;
+      yield target;
+    }
+  }
+  if (!hasOthers && pass.operation.count("preparing", pass.operation.row.wave) === 0) yield* deferred;
+}
 
 /** All of them, or none. One that ends instead of beginning does so alone, and takes the others with it in the next pass. */
 function admitTogether(pass: Pass): Admitted {
@@ -124,11 +149,13 @@ function memberBlocker(world: World, busy: ReadonlySet<string>): Blocker | null 
   return member === undefined ? null : { why: `member ${member.name} is under way in another operation`, command: null };
 }
 
-/** The queued members that may begin. The leader is among them only when it is the last target of the wave. */
-function nextMembers({ world, operation }: Pass, queued: readonly TargetRow[]): readonly TargetRow[] {
-  const { wave } = operation.row;
-  const isLast = queued.length + operation.count("pending", wave) + operation.count("preparing", wave) === 1;
-  return isLast ? queued : queued.filter(({ node }) => node !== leaderOf(world));
+/** The queued members that may begin. The leader is among them only when it is the last of those that have, or have not, a primary. */
+function nextMembers(pass: Pass, queued: readonly TargetRow[]): readonly TargetRow[] {
+  const withoutPrimary = queued.filter((target) => !goesLast(pass, target));
+  const unpreparedCount = countUnprepared(pass);
+  const next = withoutPrimary.length + unpreparedCount > 0 ? withoutPrimary : queued;
+  const isLast = next.length + unpreparedCount === 1;
+  return isLast ? next : next.filter(({ node }) => node !== leaderOf(pass.world));
 }
 
 function budgetBlocker({ operation: { id, row } }: Pass, others: readonly string[]): Blocker {

@@ -4,6 +4,7 @@ import { clusters } from "../../cluster/cluster/state.ts";
 import { disruptions } from "../../cluster/disruption/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import { upgrades } from "../../cluster/upgrade/state.ts";
+import { services } from "../../delivery/application/state.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import { fencings } from "../../fencing/levels/state.ts";
 import { powers } from "../../fencing/power/state.ts";
@@ -42,7 +43,7 @@ export const operationNouns = (catalog: Catalog): readonly Noun[] => [
 ];
 
 const read = [operations, targets, clusters, agents, members, workloads, placements];
-const guards = [disruptions, nodeReboots, upgrades, fences, fencings, powers];
+const guards = [disruptions, nodeReboots, upgrades, fences, fencings, powers, services];
 
 const operationController = ({ kinds }: Catalog): Controller => ({
   name: "operations",

@@ -5,6 +5,7 @@ import { isDrained } from "../../cluster/agent/transitions.ts";
 import { decideDrain } from "../../cluster/member/decide.ts";
 import { dutyWord } from "../../cluster/member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
 import { missingAmong, readyInstancesOn } from "./instances.ts";
 import { beginning, done, failed, waiting, type Failed, type Step, type StepContext, type Verdict } from "./kind.ts";
 import { bootOf, drainReason, dutyOf, endDrain, findBlocker, isInContact, isMember } from "./node-state.ts";
@@ -56,7 +57,10 @@ export const drainStep = <S, P>(deadlineMs: Duration<S, P>): Step<S, P> => ({
     // "decommissioned" means drained. On a member `dutyOf` gives the member's duty, so its agent is checked too.
     if (dutyOf(world, target.node) === "decommissioned" && agent?.duty === "decommissioned" && agent.contact === "reachable")
       return done;
-    return isLate ? failed(`it was not drained within ${secondsText(deadlineMs(context))}`) : waiting("it is not drained yet");
+    const held = explainHeldDrain(world, target.node, context.now);
+    const because = held === null ? "" : `; ${held}`;
+    if (isLate) return failed(`it was not drained within ${secondsText(deadlineMs(context))}${because}`);
+    return waiting(`it is not drained yet${because}`);
   },
 });
 

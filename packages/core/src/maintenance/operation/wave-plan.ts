@@ -14,6 +14,7 @@ import { OperationApproved, OperationRequested, paramsBytesMax, specBytesMax, Ta
 import type { Kind } from "./kind.ts";
 import { isDrainedBy, isMember, leaderOf } from "./node-state.ts";
 import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
+import { carriesPrimary } from "./service-order.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "./two-people.ts";
 
@@ -56,7 +57,8 @@ export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: Ope
     const domain = policy.failureDomain === null ? "" : (agent?.profile.labels[policy.failureDomain] ?? "");
     planned.push({ node, incarnation: agent?.incarnation ?? 0, domain, ...(params !== undefined && { params }) });
   }
-  const waves = kind.together === true ? [planned] : cutIntoWaves(world, kind.name, planned, policy);
+  const stopsInstances = kind.steps.some(({ effect }) => effect === "drain") && kind.staysUp?.(request.spec) !== true;
+  const waves = kind.together === true ? [planned] : cutIntoWaves(world, kind.name, planned, policy, stopsInstances);
   return { digest: hash("sha256", canonicalJson([kind.name, request.spec, policy, waves])).slice(0, 16), policy, waves };
 }
 
@@ -175,19 +177,21 @@ function smallClusterRefusal<S, P>(world: World, kind: Kind<S, P>, spec: S, node
 
 /**
  * Nodes that are no members fill the waves of the policy, whose sizes are counts or percentages. The rest of them form one more wave, and
- * the members form the last.
+ * the members form the last. A node that carries a primary comes after the others, and is no canary.
  */
 function cutIntoWaves(
   world: World,
   kind: string,
   planned: readonly PlannedTarget[],
   policy: Policy,
+  stopsInstances: boolean,
 ): readonly (readonly PlannedTarget[])[] {
+  const goesLast = (node: string): boolean => stopsInstances && carriesPrimary(world, node);
   const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
   const byName = planned.toSorted((a, b) => compare(a.domain, b.domain) || compare(a.node, b.node));
   // A node that an earlier failure has left drained uses the budget until its own turn, so nothing could go before it.
   const { left = [], others = [] } = Object.groupBy(byName, ({ node }) => (isDrainedBy(world, node, kind) ? "left" : "others"));
-  const sorted = [...left, ...others];
+  const sorted = [...left, ...others.filter(({ node }) => !goesLast(node)), ...others.filter(({ node }) => goesLast(node))];
   const { plain = [], voters = [] } = Object.groupBy(sorted, ({ node }) => (isMember(world, node) ? "voters" : "plain"));
   // Where all are members, one that is not the leader is the canary.
   const canary = plain.length === 0 && policy.waves.length > 0 && voters.find(({ node }) => node !== leaderOf(world));

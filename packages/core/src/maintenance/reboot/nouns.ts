@@ -1,6 +1,7 @@
 /** The nouns `reboot` and `node-reboot` (docs/internals/maintenance/reboots.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { disruptions } from "../../cluster/disruption/state.ts";
+import { services } from "../../delivery/application/state.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { members } from "../../cluster/member/state.ts";
@@ -22,6 +23,7 @@ const controller: Controller = {
   // Needs no wake-up for `machine`: it only decides whether the end of a node's turn also ends its drain.
   // Needs no wake-up for `operation`: the nodes that an operation keeps busy are in `operation-target`.
   // Needs no wake-up for `fencing`, `upgrade`, `fence`, `power`: a node that they hold back fails, and does not wait.
+  // Needs no wake-up for `explainHeldDrain()`: it only words what a drain waits for.
   // Late for `class`, `cluster`, `node-role`, `node-system`, `operator`, `pool`, `signers`: the runner of operations reads them for
   // approvals, for upgrades, and to tell which daemons a node must run.
   watches: [
@@ -34,6 +36,7 @@ const controller: Controller = {
     disruptions.name,
     targets.name,
     volumes.name,
+    services.name,
   ],
   reconcile: (world, { due }, now) =>
     [

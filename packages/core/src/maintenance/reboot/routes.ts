@@ -7,8 +7,10 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { countsOf } from "./adapter.ts";
 import { CancelReboot, rebootRequest, RequestReboot } from "./commands.ts";
 import { noSuchReboot } from "./decide.ts";
+import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
+import { availabilityConflict } from "../operation/service-order.ts";
 import { missingAmong } from "../operation/instances.ts";
-import { nodeReboots, nodeRebootStates, reboots, type RebootRow } from "./state.ts";
+import { nodeReboots, nodeRebootStates, reboots, type NodeRebootRow, type RebootRow } from "./state.ts";
 
 const summary = {
   id: Schema.String,
@@ -40,6 +42,8 @@ const RebootAnswer = named(
         undrains: Schema.Boolean,
         /** While it is `resuming`: the instances that are not ready yet. */
         waitsFor: Schema.Array(Schema.String),
+        /** While it is `queued` or `draining`: the service whose availability it waits for, as a clause. */
+        protects: Schema.optionalKey(Schema.String),
         /** The node's boot id when it got the order, and the one that followed. */
         oldBoot: Schema.NullOr(Schema.String),
         newBoot: Schema.NullOr(Schema.String),
@@ -60,6 +64,13 @@ function summariseReboot(world: World, { id, row }: Stored<RebootRow>): RebootSu
 function deriveState({ stopped, ended }: RebootRow): RebootSummary["state"] {
   if (ended !== null) return stopped?.as ?? "done";
   return stopped === null ? "running" : "stopping";
+}
+
+/** While another node is under way, a queued one only waits for its turn. */
+function explainProtection(world: World, node: string, { state, reboot }: NodeRebootRow, now: number): string | null {
+  if (state === "draining") return explainHeldDrain(world, node, now);
+  const isNext = state === "queued" && world.countBy(nodeReboots, "state", `${reboot}/busy`) === 0;
+  return isNext ? availabilityConflict(world)(node, new Set()) : null;
 }
 
 const params = { id: Schema.String };
@@ -86,12 +97,14 @@ export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
     params,
     query: consistency,
     success: RebootAnswer,
-    read: (world, { params: { id } }) => {
+    read: (world, { params: { id }, now }) => {
       const reboot = world.get(reboots, id);
       if (reboot === undefined) return noSuchReboot(id);
       const nodes = world.by(nodeReboots, "reboot", id).map(({ id: name, row }) => {
         const { reboot: _reboot, incarnation: _incarnation, instances = [], ...shown } = row;
-        return { name, ...shown, waitsFor: row.state === "resuming" ? missingAmong(world, instances) : [] };
+        const waitsFor = row.state === "resuming" ? missingAmong(world, instances) : [];
+        const protects = explainProtection(world, name, row, now);
+        return { name, ...shown, waitsFor, ...(protects !== null && { protects }) };
       });
       return { ...summariseReboot(world, reboot), nodes };
     },

@@ -314,6 +314,7 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
   wayBack: [awaitReturn, reset, awaitReset, resetAgain, drainAgain, revert],
   attemptsMax: 10,
   keptMs: 30 * 86_400_000,
+  // Needs no wake-up for `explainHeldDrain()`: it only words what a drain waits for.
   // Late for `class`, `entrance`, `generation`, `host-deployment`, `instance`, `machine`, `node-pin`, `node-role`, `node-system`, `pool`,
   // `reboot`, `rollout`, `successor`, `tenant`: the exclusions, the conflicts between nodes, and the steps that vacate, drain and reset a
   // node read them.

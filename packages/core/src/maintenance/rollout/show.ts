@@ -7,6 +7,7 @@ import type { HostDeployment } from "../../metal/objects/host-deployment.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
 import { operationEnds, outcomes } from "../operation/events.ts";
 import { readyInstancesOn } from "../operation/instances.ts";
+import { availabilityConflict } from "../operation/service-order.ts";
 import { holdRefusal, planOperation } from "../operation/wave-plan.ts";
 import { Policy } from "../operation/policy.ts";
 import { advance, isCovered, openRefusal } from "./decide.ts";
@@ -125,6 +126,8 @@ export const RolloutPlanAnswer = named(
           refusal: Schema.NullOr(Text),
           /** The instances, as WORKLOAD.SLOT, that its drain stops before a successor runs. A switch has none. */
           down: Schema.Array(Text),
+          /** The service whose `min_available` would hold its drain now, as a clause. */
+          protects: Schema.optionalKey(Text),
         }),
       ),
     ),
@@ -215,7 +218,9 @@ export function showPlan(world: World, name: string, options: PlanOptions): Roll
       const to = spec.direction === "back" ? shown?.previous : shown?.desired;
       if (shown === undefined || to === null || to === undefined) return [];
       const { running: from, drift, driftCount, refusal } = shown;
-      return { node, domain, from, to, drift, driftCount, refusal, down: isInPlace(spec) ? [] : readyInstancesOn(world, node) };
+      const down = isInPlace(spec) ? [] : readyInstancesOn(world, node);
+      const protects = down.length === 0 ? null : availabilityConflict(world)(node, new Set());
+      return { node, domain, from, to, drift, driftCount, refusal, down, ...(protects !== null && { protects }) };
     }),
   );
   const rollbackOff = spec.rollback ? null : "the deployment has rollback = false";

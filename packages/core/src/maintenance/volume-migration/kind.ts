@@ -146,7 +146,7 @@ export const volumeMigration: Kind<MoveSpec> = {
   attemptsMax: 1,
   // Late for `class`, `generation`, `node-role`, `node-system`, `pool`, `vm-snapshot`, `volume-backup`: `planMove` reads them to tell
   // whether the migration is still possible.
-  // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
+  // Late for `deployment`: the releases that an application heads for say which services share its volumes.
   watches: [volumeMigrations.name, volumes.name, volumeJobs.name],
   whyPastCancel: (world, id) => (world.get(volumeMigrations, id)?.row.commit == null ? null : "the volume has moved already"),
 };

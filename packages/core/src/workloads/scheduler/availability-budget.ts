@@ -1,43 +1,71 @@
 /**
- * How many instances of a workload one plan may disturb. The spec's `maxUnavailable` sets two separate limits:
+ * How many instances of a workload one plan may disturb.
  *
  * - Take-downs: a ready instance is stopped or restarted only while fewer than `maxUnavailable` instances are down or unproven.
- *   A job has no such limit.
+ *   A job has no such limit. A release in place also keeps its service's `min_available`, and with volumes that alone limits its moves.
+ *   A primary waits for the other instances. The deployment of a service with volumes can hold its update (careful-update.ts).
  * - Surge: at most `maxUnavailable` instances have a second placement for a move.
  */
 import type { World } from "../../kernel/world.ts";
+import { fullNameOf } from "../names/names.ts";
+import { holdsPrimaryRole } from "../placement/roles.ts";
 import type { Placement } from "../placement/state.ts";
 import { hasCheck } from "../spec/checks.ts";
+import { findCarefulUpdate, type CarefulUpdate } from "./careful-update.ts";
 import { findCandidate, placementPresence } from "./eligibility.ts";
 import { isReady, type Instance, type Workload } from "./instances.ts";
+import { isBudgetHeldByDrain, isOnDrainingNode } from "./leaving-node.ts";
 import { doStopsUseBudget, minAvailableOf } from "./stopped-instances.ts";
 import { isSlotStopped } from "../workload/state.ts";
+
+export type TakeDownCause = "update" | "restart" | "move";
+
+/** Why a placement may not be taken down now. `why` is a clause for people. */
+export interface Hold {
+  readonly by: "deployment" | "min-available" | "max-unavailable" | "primary";
+  readonly why: string;
+}
 
 /** Without a check, a revision that crashes is ready for a moment after each start. A new instance is unproven for so long. */
 const provenAfterMs = 2_000;
 
 export class AvailabilityBudget {
-  /** The instances that were down before this plan. */
-  readonly downInstances: readonly Instance[];
   /** When the first unproven instance stops counting against the budget. */
   readonly growsAt: number | undefined;
+  /** The placements that were refused a take-down, by their ids. */
+  readonly holds = new Map<string, Hold>();
   readonly #world: World;
+  readonly #workload: Workload;
+  readonly #instances: readonly Instance[];
+  /** The instances that were down before this plan. */
+  readonly #downInstances: readonly Instance[];
+  readonly #unprovenCount: number;
+  readonly #careful: CarefulUpdate | undefined;
+  /** Of a release in place. Releases that run side by side share `min_available`, and get it as their `maxUnavailable`. */
+  readonly #minAvailable: number;
+  /** The fewest ready instances that a restart should leave. */
+  readonly #readyMin: number;
   #takeDownsLeft: number;
+  #replacementsLeft: number;
   #surgeLeft: number;
   /** The instances that are ready, without those that this plan takes down. */
   #readyCount: number;
-  /** The fewest ready instances that a restart should leave. */
-  readonly #readyMin: number;
-  #hasRefused = false;
 
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
-    const { type, maxUnavailable } = workload.row.spec;
-    const provenTimes = listProvenTimes(world, workload, instances, now);
+    const { type, maxUnavailable, service } = workload.row.spec;
+    this.#careful = findCarefulUpdate(world, workload, instances);
+    const provenTimes = listProvenTimes(world, workload, instances, this.#careful).filter((provenAt) => provenAt > now);
+    const minAvailable = minAvailableOf(world, workload);
     this.#world = world;
-    this.#readyMin = Math.max(1, minAvailableOf(world, workload));
-    this.downInstances = type === "job" ? [] : instances.filter((instance) => isDown(world, workload, instance));
+    this.#workload = workload;
+    this.#instances = instances;
+    this.#minAvailable = workload.id === service ? minAvailable : 0;
+    this.#readyMin = Math.max(1, minAvailable);
+    this.#downInstances = type === "job" ? [] : instances.filter((instance) => isDown(world, workload, instance));
+    this.#unprovenCount = provenTimes.length;
     this.growsAt = provenTimes.length === 0 ? undefined : Math.min(...provenTimes);
-    this.#takeDownsLeft = type === "job" ? Infinity : maxUnavailable - this.downInstances.length - provenTimes.length;
+    this.#takeDownsLeft = type === "job" ? Infinity : maxUnavailable - this.#downInstances.length - provenTimes.length;
+    this.#replacementsLeft = this.#careful?.replacementsLeft ?? Infinity;
     this.#surgeLeft = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
     this.#readyCount = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
   }
@@ -49,7 +77,7 @@ export class AvailabilityBudget {
 
   /** Whether a ready instance had to run on, because the budget was used up. */
   get hasRefused(): boolean {
-    return this.#hasRefused;
+    return [...this.holds.values()].some(({ by }) => by === "min-available" || by === "max-unavailable");
   }
 
   /** Whether a restart may start a second placement now. That of the last ready instance waits for no other move. */
@@ -57,11 +85,15 @@ export class AvailabilityBudget {
     return this.#readyCount <= 1 || this.trySurge();
   }
 
-  /** Whether the placement may be stopped or restarted now. A placement that is not ready always may, and uses nothing of the budget. */
-  tryTakeDown(placement: Placement): boolean {
+  /** Whether the placement may be stopped or restarted now. A placement that is not ready uses nothing of the budget. */
+  tryTakeDown(placement: Placement, cause: TakeDownCause): boolean {
+    const hold = this.#findHold(placement, cause);
+    if (hold !== undefined) {
+      this.holds.set(placement.id, hold);
+      return false;
+    }
+    if (cause === "update") this.#replacementsLeft -= 1;
     if (!isReady(this.#world, placement)) return true;
-    this.#hasRefused ||= this.#takeDownsLeft <= 0;
-    if (this.#takeDownsLeft <= 0) return false;
     this.#takeDownsLeft -= 1;
     this.#readyCount -= 1;
     return true;
@@ -73,7 +105,53 @@ export class AvailabilityBudget {
     this.#surgeLeft -= 1;
     return true;
   }
+
+  #findHold(placement: Placement, cause: TakeDownCause): Hold | undefined {
+    const world = this.#world;
+    const workload = this.#workload;
+    if (cause === "update" && this.#replacementsLeft <= 0)
+      return { by: "deployment", why: `the update of ${nameOf(world, workload)} waits; see: aether app status` };
+    if (!isReady(world, placement)) return undefined;
+    const floor = this.#floorFor(cause);
+    const provenLeft = Math.max(0, this.#readyCount - this.#unprovenCount - 1);
+    if (provenLeft < floor) return { by: "min-available", why: minAvailableText(world, workload, provenLeft) };
+    if (this.#takeDownsLeft <= 0 && !(cause === "move" && this.#mayMoveBeyondBudget(placement))) {
+      const why = `${nameOf(world, workload)} has max_unavailable = ${workload.row.spec.maxUnavailable}, and so many are down`;
+      return { by: "max-unavailable", why };
+    }
+    const isBehindOthers =
+      holdsPrimaryRole(placement.row) && this.#instances.some((other) => this.#goesBeforePrimary(other, cause));
+    return isBehindOthers ? { by: "primary", why: "it is the primary, and goes last" } : undefined;
+  }
+
+  /** A restart or a way back takes one instance also where `min_available` is all of them. Otherwise a leaked secret could never be replaced. */
+  #floorFor(cause: TakeDownCause): number {
+    const isStrict = cause === "move" || (cause === "update" && this.#careful?.isNewRelease === true);
+    return isStrict ? this.#minAvailable : Math.min(this.#minAvailable, this.#workload.row.spec.replicas - 1);
+  }
+
+  #mayMoveBeyondBudget(placement: Placement): boolean {
+    if (this.#minAvailable > 0 && this.#careful !== undefined) return true;
+    return isBudgetHeldByDrain(this.#world, this.#workload, placement, this.#downInstances);
+  }
+
+  /** An instance on a lost node is not waited for: it counts against the budget, and nobody knows when it returns. */
+  #goesBeforePrimary({ slot, inSpec, placements: [newest] }: Instance, cause: TakeDownCause): boolean {
+    const world = this.#world;
+    if (newest === undefined || !inSpec || isSlotStopped(this.#workload.row, slot)) return false;
+    if (holdsPrimaryRole(newest.row) || placementPresence(world, newest.row) !== "present") return false;
+    // An instance that has stopped for its update comes back at once. One that has stopped for a drain may stay down.
+    if (newest.row.ended !== null) return newest.row.stop === "updated";
+    if (cause === "move") return isOnDrainingNode(world, newest);
+    return newest.row.run !== this.#workload.row.run || !isReady(world, newest) || this.#unprovenCount > 0;
+  }
 }
+
+const nameOf = (world: World, { id, row }: Workload): string => fullNameOf(world, row.spec.service ?? id);
+
+/** `readyLeft`: how many instances would be ready after the take-down that is refused. */
+export const minAvailableText = (world: World, workload: Workload, readyLeft: number): string =>
+  `${nameOf(world, workload)} has min_available = ${minAvailableOf(world, workload)}, and would be left with ${readyLeft} ready`;
 
 /**
  * Whether the instance should be ready, and is not. An instance that never had a node does not count, nor does one that is bound to a node
@@ -91,13 +169,27 @@ function isDown(world: World, workload: Workload, { slot, inSpec, placements, ac
   return true;
 }
 
-/** For each unproven instance, when it will be proven. Instances are unproven only during an update of a workload without a check. */
-function listProvenTimes(world: World, workload: Workload, instances: readonly Instance[], now: number): readonly number[] {
+/**
+ * For each new instance that is ready, when it is proven. Instances need a proof only during an update: that of a service with volumes,
+ * or of a workload without a check.
+ */
+function listProvenTimes(
+  world: World,
+  workload: Workload,
+  instances: readonly Instance[],
+  careful: CarefulUpdate | undefined,
+): readonly number[] {
   const { revision, spec } = workload.row;
-  if (hasCheck(spec.template)) return [];
+  const uncheckedMs = hasCheck(spec.template) ? 0 : provenAfterMs;
+  if (uncheckedMs === 0 && careful === undefined) return [];
   const current = instances.flatMap(({ active }) => active.slice(0, 1));
   const isUpdating = current.some(({ row }) => row.revision !== revision);
   if (!isUpdating) return [];
   const updated = current.filter((placement) => placement.row.revision === revision && isReady(world, placement));
-  return updated.map(({ row }) => row.since + provenAfterMs).filter((provenAt) => provenAt > now);
+  return updated.map(({ row, at }) => {
+    // The row's last change stands for the time at which it became ready, so an instance that was unready meanwhile begins anew.
+    // A placement that a rollback has carried over was never replaced, and has nothing to prove.
+    const healthyAt = careful === undefined || row.runOnNode !== undefined ? 0 : at + careful.healthyMs;
+    return Math.max(row.since + uncheckedMs, healthyAt);
+  });
 }

@@ -31,7 +31,7 @@ export function mayStopWithoutSuccessor(world: World, placement: Placement): boo
 
 /**
  * Whether instances are down, and all of them only wait for their volumes on the placement's draining node. Such instances come back only
- * after the drain, so they must not hold it up: the placement then stops beyond `maxUnavailable`.
+ * after the drain, so they must not hold it up: the placement then stops beyond `maxUnavailable`, though never below `min_available`.
  */
 export function isBudgetHeldByDrain(
   world: World,

@@ -16,6 +16,8 @@ import { planNics } from "../network/plan.ts";
 import type { Placement } from "../placement/state.ts";
 import { SuccessorReleased } from "../successor/events.ts";
 import { successors } from "../successor/state.ts";
+import type { Hold } from "./availability-budget.ts";
+import { inTakeDownOrder } from "./careful-update.ts";
 import { cleanUp } from "./clean-up.ts";
 import { drainedFirst, isRouted } from "./drained-first.ts";
 import { listInstances, type Instance, type Workload } from "./instances.ts";
@@ -37,6 +39,8 @@ export interface Plan {
   readonly departures: readonly Placement[];
   /** One for each instance that needs a node and cannot be auctioned, or whose node cannot load its update. */
   readonly obstacles: readonly Obstacle[];
+  /** The placements that are to go down, and have to run on for now, by their ids. */
+  readonly holds: ReadonlyMap<string, Hold>;
   /** When to make the plan again, even if no row has changed. */
   readonly againAt?: number | undefined;
 }
@@ -49,7 +53,7 @@ const unsettledObstacle: Obstacle = {
 export function planWorkload(world: World, workload: Workload, now: number): Plan {
   const instances = listInstances(world, workload);
   const planner = new Planner(world, workload, instances, now);
-  for (const instance of instances) planner.planInstance(instance);
+  for (const instance of inTakeDownOrder(instances)) planner.planInstance(instance);
   planner.reportBlockingStop();
   if (!isSettled(world)) return planWhileUnsettled(world, workload, instances, planner, now);
 
@@ -79,6 +83,7 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
     vacancies,
     departures,
     obstacles,
+    holds: planner.holds,
     againAt: planner.againAt ?? nics.againAt,
   };
 }
@@ -105,6 +110,7 @@ function planWhileUnsettled(
     afterDrain: [],
     vacancies: [],
     departures: [],
+    holds: new Map(),
     obstacles: [...planner.obstacles, ...planner.vacancies.map(() => unsettledObstacle)],
   };
 }

@@ -36,16 +36,10 @@ import { mustStopForRestore } from "../../storage/job/state.ts";
 import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import type { Successor } from "../successor/state.ts";
 import { wantsInstance } from "../workload/state.ts";
-import { AvailabilityBudget } from "./availability-budget.ts";
+import { AvailabilityBudget, type Hold } from "./availability-budget.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Instance, type Workload } from "./instances.ts";
-import {
-  isOnDrainingNode,
-  mayStopWithoutSuccessor,
-  mustLeaveNode,
-  mustOutstayClients,
-  isBudgetHeldByDrain,
-} from "./leaving-node.ts";
+import { isOnDrainingNode, mayStopWithoutSuccessor, mustLeaveNode, mustOutstayClients } from "./leaving-node.ts";
 import { growsDisks, planLiveChange, takesWhileRunning } from "./machine-changes.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
@@ -113,6 +107,10 @@ export class Planner {
     this.#now = now;
     this.#budget = new AvailabilityBudget(world, workload, instances, now);
     this.againAt = this.#isPurgingAdoptedVolume() ? now + purgePollMs : this.#budget.growsAt;
+  }
+
+  get holds(): ReadonlyMap<string, Hold> {
+    return this.#budget.holds;
   }
 
   /** Call it after the last instance. An update, a restart or a drain that a stopped instance holds up needs a person. */
@@ -216,7 +214,7 @@ export class Planner {
       if (!isMoving && this.#budget.trySurgeForRestart()) this.#seekNode(instance);
       return;
     }
-    if (this.#budget.tryTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
+    if (this.#budget.tryTakeDown(current, "restart")) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
   }
 
   /** The choice of a successor shows that there is room for larger disks. The placement then takes the successor's place itself. */
@@ -235,7 +233,7 @@ export class Planner {
     let wait = this.#waitForSuccessor(instance, current);
     if (wait === "none") wait = this.#waitForPreload(current);
     if (wait === "none") {
-      if (this.#budget.tryTakeDown(current)) this.takeDowns.push(stopOrder(current, "updated"));
+      if (this.#budget.tryTakeDown(current, "update")) this.takeDowns.push(stopOrder(current, "updated"));
       return;
     }
     // Somebody may have asked for a restart besides the update. An update that makes progress serves as that restart. An update that is
@@ -243,7 +241,7 @@ export class Planner {
     const hasFailedAuction = wait === "auction" && this.#world.get(auctions, this.#workload.id) !== undefined;
     const isStuck = hasFailedAuction || wait === "obstacle";
     const owedRestarts = countOwedRestarts(this.#workload, current);
-    if (isStuck && owedRestarts > 0 && this.#budget.tryTakeDown(current))
+    if (isStuck && owedRestarts > 0 && this.#budget.tryTakeDown(current, "restart"))
       this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run: current.row.run + owedRestarts }));
   }
 
@@ -333,8 +331,7 @@ export class Planner {
     }
     if (this.#waitForSuccessor(instance, current) !== "none") return;
     if (mustOutstayClients(this.#world, this.#workload, current)) return this.#planAgainAt(this.#now + clientsPollMs);
-    const ignoresBudget = isBudgetHeldByDrain(this.#world, this.#workload, current, this.#budget.downInstances);
-    if (ignoresBudget || this.#budget.tryTakeDown(current)) this.takeDowns.push(stopOrder(current, "moved"));
+    if (this.#budget.tryTakeDown(current, "move")) this.takeDowns.push(stopOrder(current, "moved"));
   }
 
   /** A switch stops nothing, so an instance that cannot overlap with a second placement stays on the node. */

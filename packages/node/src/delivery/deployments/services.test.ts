@@ -129,7 +129,7 @@ describe("scaling", () => {
       site.receipt(node, "ReportPlacement", id, { ...report?.state, phase: "stopped" });
     }
     await site.pass(60_000);
-    expect([site.deployment("web.2").state, site.show("web").spec.maxUnavailable]).toEqual(["completed", 2]);
+    expect([site.deployment("web.2").state, site.show("web").spec.maxUnavailable]).toEqual(["completed", 1]);
   });
 });
 

@@ -137,6 +137,7 @@ describe("strategies", () => {
     const site = await servingSite(text(1));
     expect(() => site.command(text(2), {}, { strategy: "canary" })).toThrow(/has volumes/);
     await site.deploy(text(2));
+    await site.pass(40_000);
     expect([site.deployment("web.2").state, site.split(), site.world.count(volumes)]).toEqual(["completed", "web 100% ×4", 4]);
     site.refusal(site.command(text(3)));
     await site.pass(2_000);

@@ -6,6 +6,8 @@
 import { nodeRoles } from "@aether/core/internal/bundles/node-role/state";
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
 import { isEvacuated } from "@aether/core/internal/cluster/agent/drain";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { whyDrainWaits } from "@aether/core/internal/storage/drbd/drain";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
@@ -71,7 +73,6 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
   // Late for `app-service`, `artifact`, `chassis`, `cluster`, `fencing`, `instance`, `machine`, `nic`, `node`, `operation`, `routing`,
   // `vm-address-hold`, `vm-network`, `volume-backup`: they shape a workload's plan and its bids: its networks, its routing, what can
   // migrate, and how its nodes are fenced.
-  // Late for `deployment`: the releases that an application heads for say which services share its volumes.
   watches: [
     workloads,
     placements,
@@ -94,6 +95,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
     secrets,
     secretStores,
     hostGrants,
+    deployments,
   ].map(({ name }) => name),
   start: (context) => new Scheduler(context, ports),
 });
@@ -155,6 +157,8 @@ class Scheduler implements Reconciler {
     const placed = changed(placements);
     const stored = [...changed(volumes), ...moved.map(({ id }) => id)];
     this.#mark([...placed.map(workloadOf), ...changed(rosters)]);
+    // A gate or a pause holds the update of a release in place, whose workload has its service's name.
+    this.#mark(changed(deployments).map(serviceOf));
     this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].flatMap((id) => workloadsOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
     this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));

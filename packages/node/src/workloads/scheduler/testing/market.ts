@@ -5,6 +5,7 @@ import { noReservation, type Announcement, type Offer } from "@aether/core/inter
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import { GenerationBegun } from "@aether/core/internal/cluster/generation/events";
 import { generationId } from "@aether/core/internal/cluster/generation/state";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, Identity } from "@aether/core/internal/kernel/event";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
@@ -64,6 +65,8 @@ export class Market {
   onEntry = (): void => undefined;
   /** What nodes report of a placement that is ordered to stop. */
   stopsTo: "stopping" | "stopped" = "stopped";
+  /** Laid over the receipts of a placement that is told to run. */
+  reportOf: (placement: Placement) => Partial<PlacementReport> = () => ({});
   readonly #boxes = new Map<string, Box>();
   readonly logged: string[] = [];
 
@@ -208,11 +211,11 @@ export class Market {
     const placement = this.world.get(placements, id);
     if (placement?.row.ended !== null || this.box(placement.row.node).silent) return;
     const state = this.#stateOf(placement);
-    if (JSON.stringify(state) !== JSON.stringify(placement.row.report?.state))
-      this.receipt(placement.row.node, "ReportPlacement", id, state);
+    if (!isSameJson(state, placement.row.report?.state ?? null)) this.receipt(placement.row.node, "ReportPlacement", id, state);
   }
 
-  #stateOf({ row: { node, run, stop } }: Placement): PlacementReport {
+  #stateOf(placement: Placement): PlacementReport {
+    const { node, run, stop } = placement.row;
     const ports = [{ name: "http", port: 20_000 }];
     const running = {
       phase: "running",
@@ -225,7 +228,9 @@ export class Market {
       ports,
       unenforced: [],
     } as const;
-    return stop === null ? { ...running, ...this.box(node).reports } : { ...running, phase: this.stopsTo };
+    return stop === null
+      ? { ...running, ...this.box(node).reports, ...this.reportOf(placement) }
+      : { ...running, phase: this.stopsTo };
   }
 
   async #ask(question: Question): Promise<readonly Reply[]> {

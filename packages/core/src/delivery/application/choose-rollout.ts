@@ -1,0 +1,41 @@
+/** How a blueprint's new release of a service replaces the stable one, and when it cannot. `row` is undefined for a new service. */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import { isStateful } from "../../workloads/scheduler/careful-update.ts";
+import type { DeclaredService } from "../release/release.ts";
+import { carefulRollout, fastRollout, type Rollout } from "../release/rollout.ts";
+import { sizeAfter } from "./resizing.ts";
+import type { ServiceRow } from "./state.ts";
+
+/**
+ * Shifting traffic in steps needs a stable side beside the candidate. A first release has none, nor has one in place that follows another
+ * in place, nor a stopped service. These get a rollout of one step.
+ */
+export function chooseRollout(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rollout {
+  const { content, settings } = declared;
+  // An older leader would replace all instances before it came to the gate.
+  const canHaveGate = featureLevelOf(world) >= 7 && totalAfter(declared, row) > 1;
+  if (canHaveGate && stopsStatefulInstances(declared, row)) return carefulRollout(settings.rollout);
+  const stable = row?.stable ?? null;
+  const hasNoStableSide = stable === null || row?.isStopped === true || (stable.inPlace && content.inPlace);
+  return hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
+}
+
+/** Refuses an update that `min_available` would hold until its deadline. */
+export function floorRefusal(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rejection | null {
+  const { minAvailable } = declared.settings;
+  const total = totalAfter(declared, row);
+  if (minAvailable === null || minAvailable < total || !stopsStatefulInstances(declared, row)) return null;
+  return reject(
+    "conflict",
+    `${fullNameOf(world, declared.name)} has min_available = ${minAvailable} of ${total}, so no instance could stop for the update`,
+    total === 1 ? "remove min_available, or add an instance" : `write min_available = ${total - 1}, or add an instance`,
+  );
+}
+
+const totalAfter = ({ settings }: DeclaredService, row: ServiceRow | undefined): number => sizeAfter(row, settings, "new").total;
+
+const stopsStatefulInstances = ({ content }: DeclaredService, row: ServiceRow | undefined): boolean =>
+  row?.stable?.inPlace === true && row.isStopped !== true && isStateful(content.spec);

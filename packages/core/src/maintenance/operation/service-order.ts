@@ -1,0 +1,36 @@
+/** What the services on a node mean for its turn in an operation that drains it: their `min_available`, and their primaries. */
+import type { World } from "../../kernel/world.ts";
+import { isTiedByData } from "../../workloads/placement/decide.ts";
+import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
+import { isActive, placements } from "../../workloads/placement/state.ts";
+import { minAvailableText } from "../../workloads/scheduler/availability-budget.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
+import { minAvailableOf } from "../../workloads/scheduler/stopped-instances.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { Conflict } from "./kind.ts";
+
+/**
+ * The scheduler would hold the drain too. But a drain that has begun has stopped the node's other instances, and fails at its deadline.
+ * Only exclusive instances count, since the others get a second placement before they stop.
+ */
+export const availabilityConflict =
+  (world: World): Conflict =>
+  (node, busy) => {
+    const exclusive = world.by(placements, "exclusive", node).filter((placement) => isReady(world, placement));
+    for (const [name, here] of Map.groupBy(exclusive, ({ row }) => row.workload)) {
+      const workload = world.get(workloads, name);
+      const minAvailable = workload === undefined ? 0 : minAvailableOf(world, workload);
+      if (workload === undefined || minAvailable === 0) continue;
+      // Instances that can run elsewhere move one at a time, after those that stay down.
+      const tiedCount = here.filter(({ row }) => row.stay === true || isTiedByData(world, row)).length;
+      const downCount = Math.min(here.length, tiedCount + 1);
+      const ready = world.by(placements, "workload", name).filter((each) => isReady(world, each) && !busy.has(each.row.node));
+      if (ready.length - downCount < minAvailable)
+        return minAvailableText(world, workload, Math.max(0, ready.length - downCount));
+    }
+    return null;
+  };
+
+/** Such a node goes after the others, so that the role moves once, and to a node that has had its turn. */
+export const carriesPrimary = (world: World, node: string): boolean =>
+  world.by(placements, "node", node).some(({ row }) => isActive(row) && holdsPrimaryRole(row));
