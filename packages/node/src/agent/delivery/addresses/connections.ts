@@ -1,28 +1,30 @@
 /**
- * Lists the clients' TCP connections to an instance, for its drain. Two kinds are no clients', and never end by themselves:
- * - the instance's connections to itself, such as that of etcd's HTTP gateway to its gRPC port;
- * - those of the service's other instances to a **peer port**. That is a port at which the instance is itself connected to one of them. The
- *   first port is never one: replicas of PostgreSQL or Redis share it with the clients.
+ * Lists the clients' TCP connections to an instance, for its drain. Two kinds are no clients', and never end by themselves: the instance's
+ * connections to itself, such as that of etcd's HTTP gateway to its gRPC port, and those of the service's other instances, its peers.
+ *
+ * | the peer | its connections are known by |
+ * |---|---|
+ * | has an address of its own | that address |
+ * | runs on this computer | the processes behind its listening sockets |
+ * | shares another node's address with clients | a **peer port**: one at which the instance is itself connected to a peer |
+ *
+ * The first port is never a peer port: replicas of PostgreSQL or Redis share it with the clients. Such connections are only `mayBePeer`.
  */
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { readFile, readlink } from "node:fs/promises";
 import { isIPv6, SocketAddress } from "node:net";
 import { endianness } from "node:os";
 import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import { isLoopback } from "@aether/core/internal/kernel/address";
 import { pidsIn } from "../../workloads/runtime/cgroups.ts";
-import { processOf } from "../../workloads/runtime/processes.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { atOwnAddress, hasOwnInterface } from "../../workloads/runtime/own-interface.ts";
-
-export interface Processes {
-  readonly cgroups: readonly string[];
-  /** The leader of the task's session, by which a node without cgroups finds its processes. */
-  readonly pid?: number | undefined;
-}
+import { listInodesBeside, listOwnInodes, type Processes } from "./socket-owners.ts";
 
 export interface InnerTraffic {
-  /** The local ends of the instance's own sockets. */
-  readonly ownEnds: ReadonlySet<string>;
+  /** The local ends of the instance's own sockets, and of its peers' on this computer. */
+  readonly innerEnds: ReadonlySet<string>;
+  /** The addresses that only a peer has. */
+  readonly peerAddresses: ReadonlySet<string>;
   /** By their names. */
   readonly peerPorts: ReadonlySet<string>;
   readonly peerHosts: ReadonlySet<string>;
@@ -31,6 +33,10 @@ export interface InnerTraffic {
 export interface Client {
   readonly peer: string;
   readonly isOpen: boolean;
+  /** The name of the instance's port. */
+  readonly port: string;
+  /** It comes from another computer on which a peer runs without an address of its own. */
+  readonly mayBePeer: boolean;
 }
 
 /** A line of /proc/net/tcp. Its ends are ADDRESS:PORT in hex, as proc_net_tcp.rst describes them. */
@@ -43,6 +49,7 @@ interface Socket {
 
 /** ESTABLISHED, SYN_RECV and CLOSE_WAIT in the kernel's tcp_states.h: an answer may still be due. */
 const openStates = new Set(["01", "03", "08"]);
+const listenState = "0A";
 
 /** `others`: the service's other instances. What cannot be read counts as a client's. */
 export async function readInnerTraffic(task: Task, processes: Processes, others: readonly Endpoint[]): Promise<InnerTraffic> {
@@ -52,11 +59,32 @@ export async function readInnerTraffic(task: Task, processes: Processes, others:
   const remoteEnds = new Set(own.map(({ remote }) => formatEnd(remote)));
   const dialled = others.flatMap(({ host, ports }) => ports.filter(({ port }) => remoteEnds.has(`${normalise(host)} ${port}`)));
   return {
-    ownEnds: new Set(own.map(({ local }) => formatEnd(local))),
+    innerEnds: new Set(own.map(({ local }) => formatEnd(local))),
+    peerAddresses: new Set(others.filter(hasOwnAddress).map(({ host }) => normalise(host))),
     peerPorts: new Set(dialled.map(({ name }) => name).filter((name) => name !== task.template.ports[0]?.name)),
     peerHosts: new Set(others.map(({ host }) => normalise(host))),
   };
 }
+
+/** Adds the peers on this computer. That reads every process, so call it only if connections are open. */
+export async function withLocalPeers(task: Task, inner: InnerTraffic, others: readonly Endpoint[]): Promise<InnerTraffic> {
+  const local = others.filter((other) => !hasOwnAddress(other) && isOnThisComputer(task, other.host));
+  // The published ports of a container are held by its engine, which also relays the clients.
+  const isBehindEngine = task.template.kind === "container" && task.template.container?.hostNetwork !== true;
+  if (local.length === 0 || isBehindEngine) return inner;
+  const sockets = await readSockets(process.pid);
+  const ends = new Set(
+    local.flatMap(({ host, ports }) => ports.flatMap(({ port }) => [host, "0.0.0.0", "::"].map((at) => `${at} ${port}`))),
+  );
+  const listening = sockets.filter(({ local: end, state }) => state === listenState && ends.has(formatEnd(end)));
+  const inodes = await listInodesBeside(new Set(listening.map(({ inode }) => inode)));
+  const peerEnds = sockets.filter(({ inode }) => inodes.has(inode)).map(({ local: end }) => formatEnd(end));
+  return { ...inner, innerEnds: new Set([...inner.innerEnds, ...peerEnds]) };
+}
+
+const hasOwnAddress = ({ host, address }: Endpoint): boolean => host === address;
+
+const isOnThisComputer = (task: Task, host: string): boolean => isLoopback(host) || host === task.host;
 
 export async function listClients(task: Task, processes: Processes, inner: InnerTraffic): Promise<readonly Client[]> {
   // A connection between two addresses on loopback comes from 127.0.0.1, whichever its sender listens at.
@@ -68,26 +96,17 @@ export async function listClients(task: Task, processes: Processes, inner: Inner
     task.template.ports.flatMap(({ name, to }) => {
       const port = (isOfNode ? undefined : to) ?? ports[name] ?? 0;
       return sockets
-        .filter(({ local, remote }) => portOf(local) === port && !inner.ownEnds.has(formatEnd(remote)))
+        .filter(({ local, remote }) => portOf(local) === port && !inner.innerEnds.has(formatEnd(remote)))
+        .filter(({ remote }) => !inner.peerAddresses.has(hostOf(remote)))
         .filter(({ remote }) => !inner.peerPorts.has(name) || !isPeer(hostOf(remote)))
-        .map(({ remote, state }) => ({ peer: remote, isOpen: openStates.has(state) }));
+        .map(({ remote, state }) => ({
+          peer: remote,
+          isOpen: openStates.has(state),
+          port: name,
+          mayBePeer: inner.peerHosts.has(hostOf(remote)) && !isOnThisComputer(task, hostOf(remote)),
+        }));
     }),
   );
-}
-
-async function listOwnInodes({ cgroups, pid: leader }: Processes): Promise<ReadonlySet<string>> {
-  const pids = cgroups.flatMap(pidsIn);
-  if (pids.length === 0 && leader !== undefined) {
-    const all = (await readdir("/proc")).map(Number).filter(Number.isInteger);
-    pids.push(...all.filter((pid) => processOf(pid)?.session === leader));
-  }
-  const inodes = new Set<string>();
-  for (const pid of new Set(pids)) {
-    const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
-    const targets = await Promise.all(descriptors.map((each) => readlink(`/proc/${pid}/fd/${each}`).catch(() => "")));
-    for (const target of targets) if (target.startsWith("socket:[")) inodes.add(target.slice("socket:[".length, -1));
-  }
-  return inodes;
 }
 
 /** The sockets of the node, and those of a container, which are in its own network namespace. */

@@ -7,13 +7,15 @@ import type { AddressRow } from "@aether/core/internal/delivery/discovery/addres
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import type { Directory } from "../dns/directory.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { listClients, readInnerTraffic, type Processes } from "./connections.ts";
+import { listClients, readInnerTraffic, withLocalPeers, type Client } from "./connections.ts";
+import type { Processes } from "./socket-owners.ts";
 
 /**
  * `look`: between two polls. `unlist`: the longest wait for the leader to remove the endpoint. `quiet`: how long the instance must be without
  * connections after that. Other nodes learn of the removal when this one does, but a busy one may take seconds to change its rules.
+ * `besidePeer`: how long connections count that may be a peer's.
  */
-const timesMs = { look: 200, unlist: 5_000, quiet: 3_000 };
+const timesMs = { look: 200, unlist: 5_000, quiet: 3_000, besidePeer: 5_000 };
 
 interface DrainContext extends Processes {
   /** The lasting addresses that may lead to the task. */
@@ -30,16 +32,33 @@ export async function drain(task: Task, { rows, directory, isOver, ...processes 
     rows()
       .flatMap(({ sides }) => sides.flatMap(({ workload }) => directory.instancesOf(workload, task.tenant)))
       .filter(({ id }) => id !== task.id);
-  const inner = await readInnerTraffic(task, processes, listOthers());
+  let inner = await readInnerTraffic(task, processes, listOthers());
+  let knowsLocalPeers = false;
   let usedAt = began;
   let known = new Set<string>();
   for (; performance.now() < until && !isOver(); await sleep(timesMs.look)) {
     const isListed = directory.things.has(endpointsInView.key(task.id)) && performance.now() - began < timesMs.unlist;
     if (!isListed && listOthers().length === 0) return;
-    const peers = await listClients(task, processes, inner);
-    // A closed connection with a new peer (TIME_WAIT) shows that a client came and went between two polls.
-    if (isListed || peers.some(({ peer, isOpen }) => isOpen || !known.has(peer))) usedAt = performance.now();
+    const clients = await listClients(task, processes, inner);
+    const waitedMs = performance.now() - began;
+    if (isListed || clients.some((client) => showsUse(task, client, known.has(client.peer), waitedMs)))
+      usedAt = performance.now();
     else if (performance.now() - usedAt >= timesMs.quiet) return;
-    known = new Set(peers.map(({ peer }) => peer));
+    if (!knowsLocalPeers && clients.some(({ peer, isOpen }) => isOpen && known.has(peer))) {
+      inner = await withLocalPeers(task, inner, listOthers());
+      knowsLocalPeers = true;
+    }
+    known = new Set(clients.map(({ peer }) => peer));
   }
+}
+
+/** `isKnown`: the poll before has seen the connection too. */
+function showsUse({ template }: Task, { isOpen, port, mayBePeer }: Client, isKnown: boolean, waitedMs: number): boolean {
+  // With `[peers]` the instances are known to talk to each other, so a client beside a peer gets only a short time.
+  if (mayBePeer && template.peers !== undefined && waitedMs >= timesMs.besidePeer) return false;
+  // The callers' nodes go on checking a primary's role while it is drained, each time over a new connection.
+  const isChecked = template.roles?.some((role) => (role.port ?? template.ports[0]?.name) === port) === true;
+  if (isChecked) return isOpen && isKnown;
+  // A closed connection with a new peer (TIME_WAIT) shows that a client came and went between two polls.
+  return isOpen || !isKnown;
 }
