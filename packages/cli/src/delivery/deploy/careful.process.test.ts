@@ -40,6 +40,7 @@ command = ["${process.execPath}", "-e", ${JSON.stringify(member)}]
 instances = 3
 min_available = 2
 spread = "node"
+spread_strict = true
 cpu = 0.05
 memory = "128MiB"
 ports = [{ name = "sql", protocol = "tcp" }]
@@ -73,7 +74,6 @@ afterAll(() => operator.dispose());
 describe("three instances with volumes", { timeout: 200_000 }, () => {
   it("lose only the first to a release that goes bad after it was ready", async () => {
     const deployed = await deploy("bad", 'healthy_for = "2m"');
-    console.log(deployed.stderr, deployed.stdout);
     expectExit(deployed, exit.failed);
     expect(oneLine(deployed)).toMatch(
       /db\.0 is ready with release 2, and must stay so for 120 s.*was rolled back: db\.0 crashed/,
@@ -83,15 +83,12 @@ describe("three instances with volumes", { timeout: 200_000 }, () => {
 
   it("wait at a gate after the first, until a person promotes the release", async () => {
     const deployed = await deploy("two", 'healthy_for = "1s", gate = true');
-    console.log(deployed.stderr, deployed.stdout);
     expectExit(deployed, exit.done);
     expect(deployed.stdout).toContain("aether app promote db.3");
     const status = await operator.succeed("app", "status", "db.3");
-    console.log(status.stdout);
     expect(oneLine(status)).toMatch(/db\.0 runs release 3.*db\.1 still has release 1.*db\.2 still has release 1/);
     expect(readStarts()).toMatch(/ one two$/);
     const promoted = await operator.succeed("app", "promote", "db.3");
-    console.log(promoted.stderr, promoted.stdout);
     expect(promoted.stdout).toContain("db.3 is complete");
     expect(readStarts()).toMatch(/ one two two two$/);
   });
@@ -101,14 +98,12 @@ describe("three instances with volumes", { timeout: 200_000 }, () => {
     await operator.succeed("node", "drain", first, "--yes");
     const why = "shop/db has min_available = 2, and would be left with 1 ready";
     const planned = await operator.succeed("node", "drain", second, "--dry-run");
-    console.log(planned.stdout);
     expect(oneLine(planned)).toContain(why);
     const draining = operator.begin(["node", "drain", second, "--yes", "--timeout", "3m"]);
     await draining.sees(`waits: ${why}`);
     await expect.poll(async () => oneLine(await operator.run("node", "show", second)), { timeout: 60_000 }).toContain(why);
     expect((await readDatabase()).ready).toBe(2);
     await operator.succeed("node", "undrain", first);
-    console.log((await draining.ended).stderr);
     expectExit(await draining.ended, exit.done);
     expect((await readDatabase()).ready).toBe(2);
   });

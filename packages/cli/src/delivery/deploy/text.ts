@@ -182,7 +182,8 @@ export function statusText(deployment: DeploymentShown, live: Judgement | null, 
     { title: "STABLE", side: stable, counts: comparison?.stable },
     { title: "CANDIDATE", side: candidate, counts: comparison?.candidate },
   ];
-  const table = sidesTable(columns, comparison?.slowMs ?? null);
+  // Old and new instances serve together in an update in place, so the sides have no shares to compare.
+  const table = deployment.instances === undefined ? sidesTable(columns, comparison?.slowMs ?? null) : "";
   return `${lines.join("\n")}\n${table === "" ? "" : `\n${table}`}`;
 }
 
