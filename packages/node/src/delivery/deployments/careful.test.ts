@@ -2,7 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { nodeReboots } from "@aether/core/internal/maintenance/reboot/state";
 import { rebootRoutes } from "@aether/core/internal/maintenance/reboot/routes";
-import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { templateOf } from "@aether/core/internal/workloads/placement/decide";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -253,4 +253,4 @@ function advanceReboot(site: Site): readonly string[] {
 }
 
 const readReboot = ({ world, clock }: Site): unknown =>
-  rebootRoutes.routes.get.read(world, { params: { id: rebootId }, query: {}, now: clock.now(), caller: operator });
+  rebootRoutes.routes.get.read?.(world, { params: { id: rebootId }, now: clock.now() } as never);
