@@ -39,6 +39,7 @@ import { telemetryBlock } from "./telemetry/tables.ts";
 import { bundlesBlock } from "./bundles/tables.ts";
 import { migrationBlock } from "./migration/tables.ts";
 import { volumeMigrationBlock } from "./migration/volume-tables.ts";
+import { machineBackupsBlock } from "./machine-backups/tables.ts";
 import { volumesBlock } from "./volumes/tables.ts";
 
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
@@ -64,6 +65,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   addresses: addressesBlock,
   network: networkBlock,
   volumes: volumesBlock,
+  vmbackup: machineBackupsBlock,
   migration: migrationBlock,
   volumecopy: volumeMigrationBlock,
   bundles: bundlesBlock,

@@ -15,6 +15,7 @@ import { measureGrowth } from "./growth.ts";
 import { measureGuards } from "./guards.ts";
 import { measureOperator } from "./kubernetes/measure.ts";
 import { measureLists } from "./lists.ts";
+import { measureMachineBackups } from "./machine-backups/measure.ts";
 import { measureMachines } from "./machines/measure.ts";
 import { measureRollouts } from "./rollouts/measure.ts";
 import { measureMemory } from "./memory.ts";
@@ -206,6 +207,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.4,
     scene: null,
     measure: measureVolumes,
+  }),
+  part({
+    name: "vmbackup",
+    about: "a running machine's backup after 100 MiB of changes, on a disk of 1 GiB and one of 50 (needs QEMU and restic)",
+    minutes: 2,
+    quickMinutes: 0.5,
+    scene: null,
+    measure: measureMachineBackups,
   }),
   part({
     name: "migration",

@@ -22,6 +22,7 @@ import type { ScalingData } from "./scaling/tables.ts";
 import type { BundlesData } from "./bundles/tables.ts";
 import type { MigrationData } from "./migration/tables.ts";
 import type { VolumeMigrationData } from "./migration/volume-tables.ts";
+import type { MachineBackupsData } from "./machine-backups/tables.ts";
 import type { VolumesData } from "./volumes/tables.ts";
 
 export interface Saved<T> {
@@ -255,6 +256,7 @@ export interface Results {
   readonly addresses: AddressesData;
   readonly network: NetworkData;
   readonly volumes: VolumesData;
+  readonly vmbackup: MachineBackupsData;
   readonly migration: MigrationData;
   readonly volumecopy: VolumeMigrationData;
   readonly bundles: BundlesData;

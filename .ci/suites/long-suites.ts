@@ -113,6 +113,16 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "machine-backups",
+    about: "backups of whole machines with QEMU and restic, and a guest that comes back in a new cluster",
+    cost: "core",
+    process: ["packages/cli/src/journey/machine.process.test.ts", "packages/node/src/agent/storage/backup/machine"],
+    covers: [
+      ...["core/src/storage/backup", "core/src/storage/vm-backup", "cli/src/storage/vm-backup"].map((at) => `packages/${at}`),
+      ...["storage/backup", "workloads/migration", "workloads/runtime/vm"].map((at) => `packages/node/src/agent/${at}`),
+    ],
+  },
+  {
     name: "openzfs",
     about: "disk drivers on real OpenZFS, LVM and NFS",
     cost: "core",

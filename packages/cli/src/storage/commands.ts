@@ -1,4 +1,5 @@
 import type { Domain } from "../base/terminal/command.ts";
+import { vmBackupCommands } from "./vm-backup/commands.ts";
 import { vmSnapshotCommands } from "./vm-snapshot/commands.ts";
 import { volumeCommands } from "./volume/commands.ts";
 
@@ -8,8 +9,9 @@ export const storage: Domain = {
     { path: ["volume"], summary: "Data that outlives instances" },
     { path: ["volume", "backup"], summary: "Copies of a volume in a repository" },
     { path: ["volume", "job"], summary: "Snapshots, backups and restores under way" },
+    { path: ["workload", "backup"], summary: "Backups of whole virtual machines" },
     { path: ["workload", "snapshot"], summary: "Snapshots of whole virtual machines" },
   ],
-  commands: [...volumeCommands, ...vmSnapshotCommands],
+  commands: [...volumeCommands, ...vmSnapshotCommands, ...vmBackupCommands],
   completion: { kinds: ["volume"], load: () => import("./completion.ts") },
 };

@@ -181,6 +181,13 @@ export const clientRoutes = {
     removeVolumeCopy: "DELETE /v1/volumes/{id}/copies/{node}",
     deleteVolume: "DELETE /v1/volumes/{id}",
   },
+  vmBackups: {
+    get: "GET /v1/vm-backups/{instance}",
+    create: "POST /v1/vm-backups/{instance}",
+    restore: "POST /v1/vm-backups/{instance}/restore",
+    restoreAs: "PUT /v1/restored-vms/{name}",
+    openRepository: "PUT /v1/vm-repositories/{name}",
+  },
   volumeBackups: {
     list: "GET /v1/volume-backups",
     get: "GET /v1/volume-backups/{id}",
@@ -612,6 +619,7 @@ export interface DeclaredGroups {
   tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
   workloads: typeof import("../storage/volume/routes.ts").volumeRoutes &
     typeof import("../workloads/workload/routes.ts").workloadRoutes;
+  vmBackups: typeof import("../storage/vm-backup/routes.ts").vmBackupRoutes;
   volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
   applicationBackups: typeof import("../storage/backup/sets/routes.ts").backupSetRoutes;
   power: typeof import("../fencing/power/routes.ts").powerRoutes;

@@ -18,7 +18,7 @@ export interface MachineSession extends Session {
 }
 
 export const withMachine =
-  (use: (session: MachineSession) => Promise<void>): Run =>
+  (use: (session: MachineSession) => Promise<void>, things = "snapshots of machines", level = 6): Run =>
   async (call, shell) => {
     const word = call.arg("workload");
     const [, workload, slot] = /^([a-z][a-z0-9-]{0,39})(\.[\w-]{1,63})?$/.exec(word) ?? [];
@@ -26,7 +26,7 @@ export const withMachine =
       throw usage(`${JSON.stringify(word.slice(0, 60))} is no name of a workload`, "see: aether workload list");
     const run = (connection: Connection) =>
       use({ connection, api: connection.api, context: connection.context, call, shell, workload, given: slot && word });
-    await withFeature("snapshots of machines", call, shell, run, 6);
+    await withFeature(things, call, shell, run, level);
     return exit.done;
   };
 
@@ -71,7 +71,8 @@ export async function awaitJob(session: MachineSession, id: string): Promise<boo
   if (state === "succeeded") return true;
   const why = state === "cancelled" ? "was cancelled" : `failed: ${outcome.fault}`;
   const made = outcome.snapshot && `the disks have the snapshot all the same; see: aether volume backup list ${id.slice(0, -9)}`;
-  throw new Failure(exit.failed, `job ${id} ${why}`, made ?? `see: aether workload show ${workload}`);
+  const stored = outcome.backup && `backup ${outcome.backup.id} is made all the same`;
+  throw new Failure(exit.failed, `job ${id} ${why}`, made ?? stored ?? `see: aether workload show ${workload}`);
 }
 
 export async function takeSnapshot(session: MachineSession, instance: string, name: string): Promise<boolean> {

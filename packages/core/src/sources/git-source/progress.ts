@@ -8,6 +8,7 @@ import { deployments, deploymentsOf, type Deployment } from "../../delivery/depl
 import { serviceOf } from "../../delivery/release/release.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import { RestoreVm } from "../../storage/vm-backup/commands.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { showLastLines, type LastLinesShown } from "../../workloads/placement/failure.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -81,6 +82,7 @@ export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): R
   }
   for (const { id, row } of driftOf(world, source))
     if (row.drift?.command === RevertVm.type) held.set(id, `${id.replace("/", " ")} was reverted by ${row.drift.by}`);
+    else if (row.drift?.command === RestoreVm.type) held.set(id, `${id.replace("/", " ")} was restored by ${row.drift.by}`);
   return held;
 }
 

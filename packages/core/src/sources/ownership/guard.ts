@@ -12,6 +12,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
+import { RestoreVm } from "../../storage/vm-backup/commands.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { kindNamed, objectKinds } from "../object/kinds.ts";
 import { idOf, type Named } from "../object/object.ts";
@@ -21,7 +22,7 @@ import { ServiceRenamed } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 
 /** Going back to what worked must not wait for a review. */
-const urgent = new Set<string>([RevertService.type, RollBackDeployment.type, RevertVm.type]);
+const urgent = new Set<string>([RevertService.type, RollBackDeployment.type, RevertVm.type, RestoreVm.type]);
 
 const tables = [...new Set(objectKinds.flatMap((kind) => kind.tables))] as unknown as readonly Table[];
 
@@ -58,9 +59,10 @@ function followRename(world: World, events: readonly DomainEvent[]): readonly Do
   return moveOwnership(world, events, { kind: "application", name: former }, { kind: "application", name: renamed.application });
 }
 
-/** Changes that the command's events do not show: those of a dry run, and the definition that a machine gets once its disks are reverted. */
-function announcedObjects({ type, id, dryRun, keepDefinition }: Command, answer: unknown): readonly Named[] {
-  if (type === RevertVm.type && keepDefinition !== true) return [{ kind: "workload", name: id.slice(0, id.indexOf(".")) }];
+/** Changes that the command's events do not show: those of a dry run, and the definition that a machine gets with its former disks. */
+function announcedObjects({ type, id, dryRun, keepDefinition, template }: Command, answer: unknown): readonly Named[] {
+  const bringsDefinition = type === RevertVm.type ? keepDefinition !== true : type === RestoreVm.type && template !== undefined;
+  if (bringsDefinition) return [{ kind: "workload", name: id.slice(0, id.indexOf(".")) }];
   if (type !== DeployApplication.type || dryRun !== true) return [];
   const isChanged = (answer as DeployPlan).services.some(({ action }) => action === "release" || action === "amend");
   return isChanged ? [{ kind: "application", name: id }] : [];

@@ -26,6 +26,7 @@ import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { AssignVolumeJob, CancelVolumeJob, ReportVolumeJob, RequestVolumeJob, ReviewVolumeJobs } from "../job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJobStaged } from "../job/events.ts";
+import { isAllDisks } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
@@ -71,7 +72,9 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     const isQueued = job.node === null;
     if (isQueued || replacesData(job.task) || job.cancelling) return false;
     if (!isResponding(world, job.node)) return true;
-    return replacesData(newTask) && job.task.kind === "verify";
+    // The restore of a machine begins by reading its definition.
+    const isRestore = replacesData(newTask) || (newTask.kind === "read" && isAllDisks(newTask.from));
+    return isRestore && job.task.kind === "verify";
   });
 }
 
@@ -83,6 +86,8 @@ function decideCancellation(world: World, { id }: typeof CancelVolumeJob.Type, c
 
   const { row } = job;
   if (row.cancelling || row.state === "cancelled") return nothing;
+  // The person accepts the disks as they are, and the machine may start.
+  if (row.isTorn === true) return { events: [cancellation(id)] };
   if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${row.volume}`);
   // The order to swap is the commit point of a restore.
   if (row.state === "swapping")
@@ -136,10 +141,10 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
   const [event] = award(world, job, bids);
   if (event === undefined) return nothing;
 
-  // A job that no node can take stays queued, except for a clone, which is the only job of a whole machine that needs bids. A clone that
-  // waited for room would hold up the backups of its source, so it fails once every node that was asked has answered.
-  const isMachineClone = job.row.vm !== undefined;
-  if (isMachineClone && "why" in event && Object.values(bids).every(isBidAnswer))
+  // A job that no node can take stays queued, except for the clone and the restore of a whole machine. While these waited for room they
+  // would hold up the machine's backups or its start, so they fail once every node that was asked has answered.
+  const failsWithoutNode = job.row.vm !== undefined && replacedBy(job.row).length > 0;
+  if (failsWithoutNode && "why" in event && Object.values(bids).every(isBidAnswer))
     return { events: endJob(world, job, failure(id, String(event["why"]))) };
   return { events: [event] };
 }

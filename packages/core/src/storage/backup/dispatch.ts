@@ -24,12 +24,13 @@ import { copyTargetsOf, isOfLevel7, parentOf, replacesData, stemsOfJob, volumeJo
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { requiredCapabilities } from "../../workloads/spec/required-capabilities.ts";
-import { isShared, roomFor, slotOf, storageKey, storageOf } from "../../workloads/spec/storage.ts";
+import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
+import { findOldAgentFault } from "./vm-backups.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf, volumeMigrations } from "../migration/state.ts";
 import { isApplicationVolume, leadOf } from "../../workloads/placement/volume-users.ts";
@@ -72,10 +73,10 @@ function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
     .find((other) => other.id !== job.id && !areInStep(other, job));
   if (first !== undefined) return { waits: `job ${first.id} comes first` };
   const own = dispatchFor(world, job, volume);
-  if (vm === undefined || !("node" in own)) return own;
+  if (vm === undefined || "waits" in own) return own;
   const other = vm.disks.map((disk) => dispatchFor(world, job, disk)).find((each) => "waits" in each);
   // A clone's disks need room, which only a bid can tell.
-  return other ?? (vm.clone === undefined ? own : { among: [own.node] });
+  return other ?? (vm.clone === undefined || !("node" in own) ? own : { among: [own.node] });
 }
 
 function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: string): Dispatch {
@@ -156,6 +157,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const keptSets = "upkeep" in task && agentLevelOf(world, node) >= 7 ? listKeptSets(world, volume, policy.keep) : [];
+  const definition = vm !== undefined && task.kind === "backup" ? specOfVolume(world, volume) : undefined;
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -173,6 +175,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),
+    ...(definition !== undefined && { definition }),
   };
   return VolumeJobOrdered.of(job.id, { terms });
 }
@@ -193,20 +196,16 @@ export function buildBidRequest(
   world: World,
   { row: { volume, task, vm } }: VolumeJob,
 ): { reservation: Reservation; needs: string[] } {
-  if (vm !== undefined) {
-    const disks = diskTermsOf(world, vm.disks);
-    return {
-      reservation: disks.reduce((sum, disk) => plus(sum, roomFor(disk, disk.sizeBytes)), noReservation),
-      needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))],
-    };
-  }
+  const disks = diskTermsOf(world, vm?.disks ?? []);
+  if (vm?.clone !== undefined)
+    return { reservation: roomOf(disks), needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))] };
   const spec = specOfVolume(world, volume);
   const { repository } = resolveBackupPolicy(world, volume, task);
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
   const workload = workloadOfVolume(world, volume);
   const template = spec && { ...spec.template, volumes: migratedEntries(world, { workload, slot: slotOf(volume), spec }) };
   return {
-    reservation: declared === undefined ? noReservation : plus(noReservation, roomFor(declared, declared.sizeBytes)),
+    reservation: declared === undefined ? noReservation : roomOf(vm === undefined ? [declared] : disks),
     needs: [
       "program:restic",
       ...repositoryNeeds(repository),
@@ -215,6 +214,9 @@ export function buildBidRequest(
     ],
   };
 }
+
+const roomOf = (disks: readonly (Storage & { readonly sizeBytes: number })[]): Reservation =>
+  disks.reduce((sum, disk) => plus(sum, roomFor(disk, disk.sizeBytes)), noReservation);
 
 /** What a node must have, besides restic, to reach the repository. */
 function repositoryNeeds(repository: BackupPolicy["repository"]): readonly string[] {
@@ -247,11 +249,12 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   const unmet = findMismatch(groupOfVolume(world, job.row.volume), candidate);
   if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
-  const agentFault = findAgentFault(world, job.row.volume, job.row.task, node);
+  const agentFault = findAgentFault(world, job.row.volume, job.row.task, node) ?? findOldAgentFault(world, job.row, node);
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
-  const kept = world.by(volumeMigrations, "volume", job.row.volume).find(({ row }) => row.source.node === node);
+  const moves = (job.row.vm?.disks ?? [job.row.volume]).flatMap((disk) => world.by(volumeMigrations, "volume", disk));
+  const kept = moves.find(({ row }) => row.source.node === node);
   if (kept !== undefined && job.row.task.kind === "restore")
     return `it keeps its copy from migration ${kept.id}; delete that first`;
   const [lack] = Object.values(bid.lacks);

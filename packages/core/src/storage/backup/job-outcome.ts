@@ -15,7 +15,7 @@ import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
 import { snapshotsMax } from "../job/limits.ts";
 import type { Outcome, Snapshot } from "../job/shapes.ts";
-import { replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { isVmBackupJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
@@ -25,6 +25,7 @@ import { listKeptData } from "./replaced-data.ts";
 import { endJob, jobId, jobsOf, request } from "./review.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
+import { recordVmBackups } from "./vm-backups.ts";
 import { isVmJob, vmJobFault } from "./vm-jobs.ts";
 import { noteWorkingPassword } from "./working-password.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
@@ -42,23 +43,27 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
     ...endJob(world, job, endEvent(job, outcome)),
     ...dropReplicasAfterSwap(world, row),
     ...catalogEvents,
+    ...(isVmJob(row) && isVmBackupJob(row) ? recordVmBackups(world, row, outcome, jobId(row.volume, bits)) : []),
     ...listKeptData(world, row, outcome, now),
   ];
 }
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  // The repository may hold backups of a newer cluster, and members below level 7 do not know the field.
-  const { excluded: _excluded, ...ofLevel6 } = fromNode;
-  const reported = featureLevelOf(world) < 7 ? ofLevel6 : fromNode;
+  const reported = featureLevelOf(world) < 7 ? withoutLevel7(fromNode) : fromNode;
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
   const outcome: Outcome = leaderFault === null ? reported : { fault: leaderFault, ...reported };
   if (reported.backups === undefined) return outcome;
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
-  const backups = featureLevelOf(world) < 7 ? reported.backups.map(({ set: _set, ...backup }) => backup) : reported.backups;
-  return { ...outcome, backups: inOrderOfAge(backups, catalogOf(world, job.volume).backups, now) };
+  return { ...outcome, backups: inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now) };
+}
+
+/** The repository may hold backups of a newer cluster, and members below level 7 do not know these fields. */
+function withoutLevel7({ excluded: _excluded, ...outcome }: Outcome): Outcome {
+  const backups = outcome.backups?.map(({ machine: _machine, set: _set, ...backup }) => backup);
+  return { ...outcome, ...(backups && { backups }) };
 }
 
 /** Only a `list` job keeps the lists of backups and snapshots in its own row, because they are its answer. */

@@ -27,7 +27,7 @@ import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { peersOf } from "../drbd/state.ts";
-import { ownSnapshotsMax } from "../job/limits.ts";
+import { isAllDisks, ownSnapshotsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOfLevel7, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
@@ -41,6 +41,9 @@ import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+
+/** A workload that may not have a row yet. */
+type Declared = { readonly id: string; readonly row: Pick<Workload["row"], "spec"> };
 
 /** Of one instance, over all its volumes. */
 const openJobsMax = 16;
@@ -68,6 +71,10 @@ function level7Refusal(world: World, id: string, task: JobTask): Rejection | nul
     const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${parentOf(id)} --empty`;
     return reject("invalid", "only an instance's own volumes are emptied, at its start", hint);
   }
+  if ("from" in task && isAllDisks(task.from))
+    return task.kind === "restore"
+      ? reject("invalid", "a whole machine is no volume", "see: aether workload restore --help")
+      : null;
   if (specOfVolume(world, id)?.template.kind === "vm")
     return reject(
       "conflict",
@@ -244,7 +251,7 @@ function daemonRefusal(world: World, workload: Workload, id: string, chosenNode:
 }
 
 /** The node must match the workload's pool, class, nodes and labels. A node that is only silent or drained is not refused. */
-function chosenNodeRefusal(world: World, workload: Workload, chosenNode: string | undefined): Rejection | null {
+export function chosenNodeRefusal(world: World, workload: Declared, chosenNode: string | undefined): Rejection | null {
   if (chosenNode === undefined) return null;
   const candidate = findCandidate(world, chosenNode);
   if (candidate === undefined)
@@ -259,7 +266,7 @@ function chosenNodeRefusal(world: World, workload: Workload, chosenNode: string 
 }
 
 /** Only a volume that does not exist yet adds to its tenant's quota. */
-function quotaRefusal(world: World, workload: Workload, id: string, sizeBytes: number): Rejection | null {
+export function quotaRefusal(world: World, workload: Declared, id: string, sizeBytes: number): Rejection | null {
   const { tenant } = workload.row.spec;
   if (world.get(volumes, id) !== undefined || tenant === undefined) return null;
   const { reserved, instances } = sumAccount(world, "tenant", tenant);

@@ -29,7 +29,16 @@ import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOr
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
-import { copyTargetsOf, isHolding, isOpen, parentOf, replacedBy, usesRepository, volumeJobs } from "../job/state.ts";
+import {
+  copyTargetsOf,
+  isHolding,
+  isOpen,
+  isVmBackupJob,
+  parentOf,
+  replacedBy,
+  usesRepository,
+  volumeJobs,
+} from "../job/state.ts";
 import type { VolumeJob, VolumeJobRow } from "../job/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
@@ -44,6 +53,13 @@ import { findExpired } from "./replaced-data.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
+import {
+  findOldAgentFault,
+  planScheduledBackup,
+  vmBackupFault,
+  vmRestoreCommitEvents,
+  vmRestoreEndEvents,
+} from "./vm-backups.ts";
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
 import { namingEvents, takesSnapshot, whyNoSnapshot } from "../../workloads/scheduler/application-volumes.ts";
 import { advanceSet } from "./sets/advance.ts";
@@ -123,7 +139,10 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
   // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
-  const agentFault = findAgentFault(world, row.volume, row.task, dispatch.node) ?? findSetAgentFault(world, job, dispatch.node);
+  const agentFault =
+    findAgentFault(world, row.volume, row.task, dispatch.node) ??
+    findSetAgentFault(world, job, dispatch.node) ??
+    findOldAgentFault(world, row, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));
@@ -208,6 +227,7 @@ function dataFault(world: World, { volume, task, requested, order }: VolumeJobRo
 /** A job on all disks of a virtual machine also fails if one of the disks, the workload's revision or the job's snapshot is gone. */
 function machineFault(world: World, job: VolumeJobRow): string | null {
   if (!isVmJob(job)) return null;
+  if (isVmBackupJob(job)) return vmBackupFault(world, job);
   // A snapshot that is being taken is checked with its receipt. If it were given up earlier, it could stay on the disks and in no catalog.
   const isTakingSnapshot = job.task.kind === "snapshot" && job.order !== null;
   return isTakingSnapshot ? null : vmJobFault(world, job);
@@ -248,7 +268,7 @@ function orderSwap(world: World, { id, row }: VolumeJob): Events {
     return makePrimary(world, volume, tenant, { ...storage, node: order.node });
   });
   // The revert of a machine is recorded as begun, and brings the snapshot's definition back unless the caller keeps the present one.
-  const machineEvents = isVmJob(row) ? vmCommitEvents(world, row) : [];
+  const machineEvents = isVmJob(row) ? [...vmCommitEvents(world, row), ...vmRestoreCommitEvents(world, row)] : [];
   const swapOrder = VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 });
   return [...primaryEvents, ...machineEvents, swapOrder];
 }
@@ -283,7 +303,7 @@ function forgetOldJobs({ world, volume, jobs }: Review): Events {
   const recentJobs = [
     ...endedJobs.slice(-endedJobsKept),
     ...newestByKind.values(),
-    ...endedJobs.filter(({ row }) => isHolding(row)),
+    ...endedJobs.filter(({ row }) => isHolding(row) || row.isTorn === true),
   ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   return endedJobs.filter((job) => !keptJobs.includes(job)).map(({ id }) => VolumeJobForgotten.of(id, {}));
@@ -340,7 +360,9 @@ function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: Sc
     const dueTimes = due.members.map((member) => recordNextDueTime(member.volume, kind, schedule, coveredUntil));
     return [...requestBackups(world, due.members, newJobId.slice(volume.length + 1), recorded.at), ...dueTimes];
   }
-  return [request(world, newJobId, { kind }, recorded.at), recordNextDueTime(volume, kind, schedule, coveredUntil)];
+  const ofMachine = kind === "backup" ? planScheduledBackup(world, newJobId, recorded.at) : undefined;
+  const requests = ofMachine ?? [request(world, newJobId, { kind }, recorded.at)];
+  return [...requests, recordNextDueTime(volume, kind, schedule, coveredUntil)];
 }
 
 function recordNextDueTime(volume: string, kind: ScheduledKind, schedule: Schedule | undefined, after: number): DomainEvent {
@@ -393,5 +415,6 @@ export const cancellation = (id: string): JobEnd => VolumeJobEnded.of(id, { stat
 /** The end of a job. For a job on a whole machine its consequences follow, such as the purge of a clone that has failed. */
 export function endJob(world: World, { row }: VolumeJob, end: JobEnd): Events {
   if (!isVmJob(row)) return [end];
+  if (isVmBackupJob(row)) return [end, ...vmRestoreEndEvents(world, row, end.state === "succeeded")];
   return [end, ...vmEndEvents(world, row, end.outcome, end.state === "succeeded")];
 }

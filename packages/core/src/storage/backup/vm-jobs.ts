@@ -17,9 +17,9 @@ import * as events from "../vm-snapshot/events.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "../vm-snapshot/state.ts";
 import { volumes, writerOf } from "../volume/state.ts";
 import { VolumeSnapshotsListed } from "./events.ts";
-import { listSnapshots } from "./target.ts";
+import { declarationOf, listSnapshots } from "./target.ts";
 
-type VmJob = VolumeJobRow & { readonly vm: VmTask };
+export type VmJob = VolumeJobRow & { readonly vm: VmTask };
 
 export const isVmJob = (row: VolumeJobRow): row is VmJob => row.vm !== undefined;
 
@@ -57,7 +57,8 @@ export function templateOfSnapshot(world: World, { id, row: { template } }: VmSn
 
 export const diskTermsOf = (world: World, disks: readonly string[]): NonNullable<Terms["disks"]> =>
   disks.flatMap((volume) => {
-    const row = world.get(volumes, volume)?.row;
+    // A restore makes the volumes that are only declared.
+    const row = world.get(volumes, volume)?.row ?? declarationOf(world, volume);
     return row === undefined ? [] : { volume, ...storageOf(row), sizeBytes: row.sizeBytes };
   });
 

@@ -4,7 +4,7 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
-import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
+import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { backupsListedMax, excludedMax, snapshotsMax } from "./limits.ts";
 import {
   CaptureStep,
@@ -58,6 +58,8 @@ export const Terms = Schema.Struct({
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
   /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. Feature level 7. */
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
+  /** Of a machine's backup: the spec that goes into it. Feature level 7. */
+  definition: Schema.optionalKey(WorkloadSpec),
 });
 export type Terms = typeof Terms.Type;
 

@@ -1,6 +1,7 @@
 /** What is asked of a job on a volume, and what its node reports (docs/internals/storage/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { Name, Template } from "../../workloads/spec/spec.ts";
 import {
   anyVolumeIdPattern,
   backupsListedMax,
@@ -67,6 +68,12 @@ export const VmTask = Schema.Struct({
   keepsDefinition: optional(Schema.Literal(true)),
   /** `disks`: the new volume for each of the machine's. */
   clone: optional(Schema.Struct({ workload: text(40), disks: Disks, keepsTpm: Schema.Boolean })),
+  /** Of a backup or a restore: the name of each disk, in the machine's definition and in the backup. Feature level 7. */
+  names: optional(Schema.Array(Name)),
+  /** Of a restore: the template that the machine gets with its disks. Feature level 7. */
+  template: optional(Template),
+  /** Of a restore: the workload was declared for it. Feature level 7. */
+  isNew: optional(Schema.Literal(true)),
 });
 export type VmTask = typeof VmTask.Type;
 
@@ -114,6 +121,8 @@ export const Backup = Schema.Struct({
   consistency: Consistency,
   root: optional(Root),
   set: optional(SetLabel),
+  /** It holds all disks of this instance, and `bytes` is their sum. Feature level 7. */
+  machine: optional(text(128)),
 });
 export type Backup = typeof Backup.Type;
 
@@ -139,8 +148,10 @@ export const Outcome = Schema.Struct({
   backup: optional(
     Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency, root: optional(Root) }),
   ),
+  /** Of a machine's backup: what was read of its disks. Feature level 7. */
+  readBytes: optional(Index),
   snapshot: optional(Schema.Struct({ name: SnapshotName, consistency: Consistency })),
-  /** The snapshot is of all disks of a machine. Feature level 6. */
+  /** The snapshot or backup is of all disks of a machine. Feature level 6. */
   capture: optional(VmCapture),
   /** All that the volume has now. */
   snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),

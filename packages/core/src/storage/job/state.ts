@@ -3,6 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
+import { isAllDisks } from "./limits.ts";
 import type { CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
 
 export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
@@ -27,6 +28,8 @@ export interface VolumeJobRow {
   readonly startedAt: number | null;
   readonly endedAt: number | null;
   readonly outcome: Outcome;
+  /** A machine's restore has failed after its commit point, so the disks may be of two moments. The instance gets no placement. Level 7. */
+  readonly isTorn?: boolean;
 }
 export type VolumeJob = Stored<VolumeJobRow>;
 
@@ -37,7 +40,11 @@ export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify
 export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty"].includes(kind);
 
 /** Whether only members and agents of feature level 7 know the task. */
-export const isOfLevel7 = (task: JobTask): boolean => task.kind === "empty" || task.kind === "read" || isPartial(task);
+export const isOfLevel7 = (task: JobTask): boolean =>
+  task.kind === "empty" || task.kind === "read" || isPartial(task) || ("from" in task && isAllDisks(task.from));
+/** Whether it backs up, verifies or restores a whole machine. Level 7. */
+export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>
+  vm !== undefined && usesRepository(task);
 /** Whether it restores one file or folder. */
 export const isPartial = (task: JobTask): boolean => task.kind === "restore" && task.path !== undefined;
 
@@ -59,7 +66,7 @@ export const stemsOfJob = (row: VolumeJobRow): readonly string[] => [
 
 export const volumeJobs: Table<
   VolumeJobRow,
-  "workload" | "volume" | "instance" | "open" | "view" | "initialises" | "set" | "holds"
+  "workload" | "volume" | "instance" | "open" | "view" | "initialises" | "set" | "holds" | "torn"
 > = {
   name: "volume-job",
   indexes: {
@@ -76,6 +83,7 @@ export const volumeJobs: Table<
     // One entry requests the jobs of one set.
     set: ({ set, requested }) => (set === undefined ? [] : [String(requested.index)]),
     holds: (row) => (isHolding(row) ? holdKeys(row.set?.workload ?? null, [row.volume]) : []),
+    torn: ({ isTorn, vm }) => (isTorn === true && vm !== undefined ? [vm.instance] : []),
   },
 };
 
@@ -157,8 +165,11 @@ export function evolveVolumeJob(
       return row.set === undefined ? row : { ...row, set: { ...row.set, passed: event.step } };
     case "VolumeJobCancelOrdered":
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
-    case "VolumeJobEnded":
-      return { ...row, state: event.state, outcome: event.outcome, endedAt: at, cancelling: false, order: null, report: null };
+    case "VolumeJobEnded": {
+      const torn = isVmBackupJob(row) && { isTorn: row.state === "swapping" && event.state === "failed" };
+      const ended = { state: event.state, outcome: event.outcome, endedAt: at };
+      return { ...row, ...ended, cancelling: false, order: null, report: null, ...torn };
+    }
     case "VolumeJobForgotten":
       return undefined;
     default:

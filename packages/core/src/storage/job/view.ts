@@ -3,7 +3,7 @@ import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { VolumeJobOrdered } from "./events.ts";
-import { isOfLevel7, volumeJobs, type VolumeJobRow } from "./state.ts";
+import { isOfLevel7, isVmBackupJob, volumeJobs, type VolumeJobRow } from "./state.ts";
 import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
@@ -22,7 +22,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   // An older agent would work on the first disk of a machine alone.
   needs: ({ vm, task, order, set }) => {
     if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return 7;
-    if (isOfLevel7(task) || order?.exclude !== undefined) return 7;
+    if (isOfLevel7(task) || isVmBackupJob({ task, ...(vm && { vm }) }) || order?.exclude !== undefined) return 7;
     return vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6;
   },
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm, set }, level, world): JobOrder | undefined =>

@@ -10,7 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import { attachmentNeeds, specWithDisks } from "../placement/disks.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
-import { findSetHold, jobsOfSet, restoreOf } from "../../storage/job/state.ts";
+import { findSetHold, jobsOfSet, restoreOf, volumeJobs } from "../../storage/job/state.ts";
 import { asMigrated, unbound, volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { isSingleton } from "../spec/lease.ts";
@@ -172,6 +172,11 @@ function explainUnreadyData(world: World, stem: string): string | null {
   const restore = restoreOf(world, stem);
   if (restore !== undefined)
     return `${restore.row.volume} is being ${restore.row.task.kind === "clone" ? "cloned" : "restored"} by job ${restore.id}`;
+  const [torn] = world.by(volumeJobs, "torn", stem);
+  if (torn !== undefined) {
+    const choices = `To finish: aether workload restore ${stem}; to start it as it is: aether volume job cancel ${torn.id}`;
+    return `a restore was cut short, so its disks may be of two moments. ${choices}`;
+  }
   const [snapshot] = world.by(vmSnapshots, "reverting", stem);
   if (snapshot === undefined) return null;
   const name = snapshotNameOf(snapshot.id);

@@ -8,6 +8,7 @@ import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
 import { reject } from "@aether/core/internal/kernel/command";
+import { isBackedUpOn } from "@aether/core/internal/storage/backup/vm-backups";
 import { mayReadSystem } from "@aether/core/internal/maintenance/rollout/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { mayReadBundle } from "@aether/core/internal/maintenance/agent-upgrade/kind";
@@ -79,7 +80,11 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
       rowRefusal(store.world.get(agents, agent.name)?.row, agent) !== null
     )
       return sendProblem(res, reject("unauthenticated", `the certificate of node ${agent.name} is outdated or revoked`));
-    if (![isPlacedOn, mayReadSystem, mayReadBundle, mayReadRoleBlob].some((mayRead) => mayRead(store.world, agent.name, digest)))
+    if (
+      ![isPlacedOn, isBackedUpOn, mayReadSystem, mayReadBundle, mayReadRoleBlob].some((mayRead) =>
+        mayRead(store.world, agent.name, digest),
+      )
+    )
       return sendProblem(res, reject("forbidden", `no placement on node ${agent.name} names it`));
     if (sending >= agentsMax) return sendProblem(res, reject("too_many", `it serves ${sending} other downloads`));
     sending++;

@@ -108,6 +108,8 @@ describe("a tenant's people", () => {
       volume: "web.0.data",
       "volume-job": "web.0.data",
       "vm-snapshot": "web.0.one",
+      BackUpVm: "web.0",
+      RestoreVm: "web.0",
       BackUpApplication: "api",
       RestoreApplication: "api",
       AcceptPartialRestore: "api",
@@ -147,11 +149,12 @@ describe("a tenant's people", () => {
       RemoveSecret: { force: true },
       SetRoutingMaintenance: { maintenance: null },
       RenameApplication: { to: "other" },
+      RestoreVm: { backup: "5f3a9c1e" },
       RestoreApplication: { backup: "5f3a9c1e" },
       RenameService: { to: "other" },
       ScaleService: { total: 2, cause: "a test" },
     };
-    const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume", "ApplyObjects"];
+    const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume", "ApplyObjects", "RestoreVmAs"];
     const open = registry.nouns.flatMap(({ name, commands }) =>
       commands.flatMap((rule) => (rule.tenants === undefined || creating.includes(rule.type) ? [] : { rule, thing: ids[name]! })),
     );

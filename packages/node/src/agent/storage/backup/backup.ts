@@ -12,9 +12,10 @@ import { exclusionWords, literalPattern } from "./exclusions.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
+import { backupsOf } from "./machine-tags.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
-import { asCount, parseMessage, setTags, shortId } from "./restic-output.ts";
+import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
@@ -38,7 +39,8 @@ export async function backUp(job: Job): Promise<void> {
   const notes = await job.notes();
   if (!(await driver.has(volume))) throw noData(volume);
   if (job.isResumed) await forgetAttempts(job, restic);
-  if (scheduled === true && (await notes.values("began")).includes("empty")) await refuseOverEarlier(job, restic);
+  if (scheduled === true && (await notes.values("began")).includes("empty"))
+    refuseOverEarlier(job, await listIfThere(restic), volume);
   if (job.order.set?.inStep === true) await prepareForSet(job, restic);
   await readAndStore(job, driver, restic);
   // The note says that the volume began empty. It has a backup of its own now, so the schedule need not wait any more.
@@ -56,14 +58,16 @@ async function prepareForSet(job: Job, restic: Restic): Promise<void> {
  * Refuses a scheduled backup of a volume that began empty, if the repository has an earlier volume's data. After a loss, the new volume's
  * backup would be the newest, which a restore takes, and the retention rules would remove the good ones.
  */
-async function refuseOverEarlier(job: Job, restic: Restic): Promise<void> {
-  const { volume, tenant } = job.order;
-  const earlier = await listIfThere(restic, "--host", hostOf(volume, tenant));
+export function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: string): void {
+  const { vm, tenant } = job.order;
+  const earlier = backupsOf(stored, volume, tenant);
   if (earlier.every(({ tags }) => tags.has("empty"))) return;
-  job.outcome.backups = listed(earlier);
+  if (vm === undefined) job.outcome.backups = listed(earlier);
+  const restore = vm === undefined ? `volume restore ${volume}` : `workload restore ${vm.instance}`;
+  const goOn = vm === undefined ? `volume backup ${volume}` : `workload backup create ${vm.instance}`;
   throw new Error(
     `${volume} began empty, and the repository has backups of an earlier one, so the schedule waits; ` +
-      `to get that data back: aether volume restore ${volume}; to go on with the new: aether volume backup ${volume}`,
+      `to get that data back: aether ${restore}; to go on with the new: aether ${goOn}`,
   );
 }
 
@@ -132,20 +136,25 @@ function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
 
 /** Does the work, and makes the repository first if it is missing and the order allows that. */
 async function withRepository(job: Job, restic: Restic, work: () => Promise<void>): Promise<void> {
-  const location = job.order.policy.repository?.location ?? "";
   try {
     await work();
   } catch (error) {
     if (!lacksRepository(error)) throw error;
-    const refresh = `aether volume backups ${job.order.volume} --refresh`;
-    if (!job.order.mayInit)
-      throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause: error });
-    if (location.startsWith("/") && !(await isFolder(location)))
-      throw new Error(`this node has no folder ${location}; make or mount it there`, { cause: error });
-    job.say({ step: "making the repository" });
-    await restic.run(["init"]);
+    await makeRepository(job, restic, error);
     await work();
   }
+}
+
+/** `cause`: restic's error that says that there is none. */
+export async function makeRepository(job: Job, restic: Restic, cause: unknown): Promise<void> {
+  const location = job.order.policy.repository?.location ?? "";
+  const refresh = `aether volume backups ${job.order.volume} --refresh`;
+  if (!job.order.mayInit)
+    throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause });
+  if (location.startsWith("/") && !(await isFolder(location)))
+    throw new Error(`this node has no folder ${location}; make or mount it there`, { cause });
+  job.say({ step: "making the repository" });
+  await restic.run(["init"]);
 }
 
 async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {
@@ -233,7 +242,7 @@ async function prepareSource({ type, path: given }: Disk, enter: string, exclude
 }
 
 /** Removes the backups that this job has stored, so that it leaves at most one, and only one that it has reported. */
-async function forgetAttempts(job: Job, restic: Restic): Promise<void> {
+export async function forgetAttempts(job: Job, restic: Restic): Promise<void> {
   const left = await listIfThere(restic, "--tag", `job=${job.id}`);
   if (left.length > 0) await restic.run(["forget", ...left.map(({ id }) => id)]);
 }

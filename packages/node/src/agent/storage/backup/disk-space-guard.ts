@@ -15,6 +15,7 @@ const pollMs = 250;
 export async function whileRoomLasts(
   measure: () => Promise<Room | null>,
   work: (signal: AbortSignal) => Promise<void>,
+  whereAndAdvice = "the volume's disk; remove snapshots or other data there, or restore with --node",
 ): Promise<void> {
   const full = new AbortController();
   const done = new AbortController();
@@ -22,9 +23,8 @@ export async function whileRoomLasts(
     // Storage that cannot tell will fail the work too.
     const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};
     const reserveBytes = Math.min(copyReserveBytesMax, Math.floor(totalBytes / 10));
-    const advice = "remove snapshots or other data there, or restore with --node";
     if (freeBytes < reserveBytes)
-      full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on the volume's disk; ${advice}`));
+      full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on ${whereAndAdvice}`));
   }
   async function watch(): Promise<void> {
     for (let pauseMs = pollMs; await sleep(pauseMs, true, { signal: done.signal }).catch(() => false);) {

@@ -39,7 +39,7 @@ import { resolveSecret } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
 
-export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
+export interface JobPorts extends Instances, Pick<AgentPorts, "log">, Pick<Job, "artifacts"> {
   readonly folder: AgentFolder;
   readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
@@ -157,8 +157,7 @@ export class JobRunner {
     const job = this.#jobOf(restart, stallTimer);
     try {
       // The hook needs a guest that runs.
-      if (job.isResumed && job.order.disks !== undefined) await undoVmAttempt(job);
-      if (job.isResumed && job.order.task.kind === "backup") await endLeftMachineCopy(job);
+      if (job.isResumed) await undoAttempt(job);
       if (this.#record?.owesHook === true) await runAfterHook(job);
       delete job.outcome.fault;
       // A resumed job that is cancelled must still delete the snapshot of its earlier attempt. That also clears the attempt's unfinished
@@ -167,10 +166,10 @@ export class JobRunner {
         await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
       job.signal.throwIfAborted();
       await this.#save({});
-      await (job.order.vm === undefined ? carryOut(job) : carryOutVmJob(job));
+      await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job));
       // If the node held the volume's replica before the restore, that copy is obsolete now.
-      if (job.order.task.kind === "restore")
-        await removeTree(replicaFolder(volumeFolder(this.#ports.folder.path, job.order.volume)));
+      for (const { volume } of job.order.task.kind === "restore" ? writtenBy(job.order) : [])
+        await removeTree(replicaFolder(volumeFolder(this.#ports.folder.path, volume)));
     } catch (error) {
       const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
       job.outcome.fault =
@@ -209,6 +208,7 @@ export class JobRunner {
       signal,
       isResumed: this.#record !== null,
       outcome: {},
+      runFolder: () => makeRunFolder(this.#place),
       restic: (own = signal) =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
@@ -255,8 +255,8 @@ export class JobRunner {
       const { place, files } = await this.#locate(volume);
       await claimEpoch(place, swap, files);
     }
-    if (this.#order.task.kind === "restore" && !isShared(this.#order.driver))
-      await notePromotion(this.#ports.folder.path, this.#order.volume, swap);
+    for (const { volume, driver } of this.#order.task.kind === "restore" ? writtenBy(this.#order) : [])
+      if (!isShared(driver)) await notePromotion(this.#ports.folder.path, volume, swap);
     signal.throwIfAborted();
   }
 
@@ -267,12 +267,14 @@ export class JobRunner {
 
   /** Rejects if a shared volume has had a writer that is newer than this node's view. */
   async #refuseIfMoved(): Promise<void> {
-    if (!isShared(this.#order.driver)) return;
-    const { place, files } = await this.#locate();
-    await refuseOlder(place, this.#epoch, files);
+    for (const volume of this.#order.vm === undefined ? [this.#order] : (this.#order.disks ?? [])) {
+      if (!isShared(volume.driver)) continue;
+      const { place, files } = await this.#locate(volume);
+      await refuseOlder(place, this.#epoch, files);
+    }
   }
 
-  #locate(storage: JobVolume = this.#order) {
+  #locate(storage: JobVolume) {
     return locateVolume({ runtimes: this.#ports, dataDir: this.#ports.folder.path }, storage.volume, storage);
   }
 
@@ -308,6 +310,21 @@ export class JobRunner {
     await mkdir(join(this.#ports.folder.path, jobsFolder), { recursive: true, mode: 0o700 });
     await this.#ports.folder.save(join(jobsFolder, `${this.#id}.json`), this.#record);
   }
+}
+
+/** Undoes what an agent that died has left of the job. */
+async function undoAttempt(job: Job): Promise<void> {
+  const { disks, vm, task } = job.order;
+  if (disks !== undefined) await undoVmAttempt(job);
+  if (task.kind !== "backup") return;
+  await (vm === undefined ? endLeftMachineCopy(job) : (await import("./machine/back-up.ts")).endLeftBackup(job));
+}
+
+async function carryOutOnMachine(job: Job): Promise<void> {
+  const { task } = job.order;
+  if (task.kind === "backup") return (await import("./machine/back-up.ts")).backUpMachine(job);
+  if (task.kind === "restore") return (await import("./machine/restore.ts")).restoreMachine(job, task.from, task.backup);
+  return task.kind === "verify" ? verify(job, task.upkeep === true) : carryOutVmJob(job);
 }
 
 async function carryOut(job: Job): Promise<void> {

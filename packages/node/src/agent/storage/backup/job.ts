@@ -1,6 +1,8 @@
 /** What the steps of one job are given. */
 import type { CaptureStep, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { AgentFolder } from "../../folder.ts";
+import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
 import type { DataNotes } from "../drivers/data-notes.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
@@ -27,6 +29,11 @@ export interface VolumeAccess {
 /** It has the access to its own volume. */
 export interface Job extends Instances, VolumeAccess {
   readonly id: string;
+  /** The agent's data folder. */
+  readonly folder: Pick<AgentFolder, "path">;
+  /** Makes a private folder in memory, which ends with the attempt. */
+  readonly runFolder: () => string;
+  readonly artifacts: Pick<ArtifactCache, "fetch">;
   /** As it was when this attempt began. */
   readonly order: JobOrder;
   readonly signal: AbortSignal;

@@ -93,6 +93,7 @@ class Node {
     this.#jobs = await VolumeJobs.open({
       folder: new AgentFolder(this.folder, { writeDurably: fs.promises.writeFile } as unknown as AgentDisk),
       log: { info: () => undefined, warn: () => undefined },
+      artifacts: { fetch: () => Promise.reject(new Error("no backup of a volume has artifacts")) },
       launcher: { locate: () => ({ cgroups: [], mark: "", pid: undefined, start: 0 }) },
       driver: () => Promise.resolve(this.driver),
       tasks: () => (this.isRunning ? [task as Task] : []),

@@ -87,7 +87,7 @@ async function isFirmwareUnchanged(place: string, folder: string): Promise<boole
 }
 
 /** A backup of a stopped disk begins again as soon as its machine has a task, which is before QEMU runs. */
-async function awaitMonitor(job: Job, machine: Task): Promise<void> {
+export async function awaitMonitor(job: Job, machine: Task): Promise<void> {
   const until = performance.now() + startMsMax;
   while (!(await answers(machine))) {
     if (job.writer()?.id !== machine.id || performance.now() > until)
@@ -97,5 +97,5 @@ async function awaitMonitor(job: Job, machine: Task): Promise<void> {
   }
 }
 
-const answers = (machine: Task): Promise<boolean> =>
+export const answers = (machine: Task): Promise<boolean> =>
   succeeds(askMonitor(runPath(machine), "query-status", AbortSignal.timeout(startMsMax)));

@@ -127,8 +127,15 @@ export class Restic {
     }
   }
 
-  /** Its output, read no faster than the caller takes it. A caller that stops early closes the pipe, which ends restic. It must take no lock. */
-  async *output(words: readonly string[], through: NonNullable<Call["through"]>): AsyncGenerator<Buffer> {
+  /**
+   * Its output, read no faster than the caller takes it. A caller that stops early closes the pipe, which ends restic, and leaves its lock.
+   * So only a call that must outlast a prune `takesLock`. restic prints nothing before it has the lock.
+   */
+  async *output(
+    words: readonly string[],
+    through: NonNullable<Call["through"]>,
+    { takesLock = false } = {},
+  ): AsyncGenerator<Buffer> {
     const output = new PassThrough();
     const onOutput = (stdout: Readable): void => {
       stdout.pipe(output, { end: false });
@@ -137,7 +144,7 @@ export class Restic {
     // Without this, restic's end would not be seen while a reader that has stalled leaves the pipe full.
     const listener = addAbortListener(this.#setting.signal, () => output.destroy(this.#setting.signal.reason as Error));
     output.on("error", () => undefined);
-    this.#once(words, { through, onOutput }).then(
+    (takesLock ? this.run(words, { through, onOutput }) : this.#once(words, { through, onOutput })).then(
       () => output.end(),
       (error: Error) => output.destroy(error),
     );

@@ -13,7 +13,8 @@ import { findEntry, withLastArgument } from "./backup-files.ts";
 import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
-import { diskFile, hostOf, type Job } from "./job.ts";
+import { diskFile, type Job } from "./job.ts";
+import { backupsOf, disksOf } from "./machine-tags.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import { lacksFlag, type Call, type Restic } from "./restic.ts";
@@ -31,7 +32,16 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
       ? await findBackup(job, await job.restic(), from, backup)
       : { id: backup, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
-    await job.withRoom(async (signal) => download({ ...job, signal }, await job.restic(signal), source, stage));
+    await job.withRoom(async (signal) => {
+      const restic = await job.restic(signal);
+      const diskNumber = disksOf(source).indexOf(from);
+      if (diskNumber === -1) return download({ ...job, signal }, restic, source, stage);
+      job.say({ step: "restoring and verifying" });
+      const { readManifest, restoreDisk } = await import("./machine/restore-disks.ts");
+      const disk = (await readManifest({ restic, backup: source.id })).disks[diskNumber];
+      if (disk === undefined) throw new Error(`the backup has no disk ${from}`);
+      await restoreDisk({ restic, backup: source.id, signal }, disk, stage);
+    });
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();
@@ -115,7 +125,7 @@ async function keepExcluded(job: Job, folders: readonly string[], stage: string)
 export async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
   const { volume, tenant } = job.order;
   job.say({ step: "reading the repository" });
-  const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
+  const [stored, other] = backupsOf(await restic.list(), from, tenant).filter(({ id }) => id.startsWith(backup));
   if (stored !== undefined && other === undefined) return stored;
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);

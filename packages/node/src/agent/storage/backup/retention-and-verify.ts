@@ -1,7 +1,8 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
-import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { hostOf, type Job } from "./job.ts";
+import { backupsOf, machineOf, volumesOf } from "./machine-tags.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
@@ -9,8 +10,9 @@ export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
   const all = await listIfThere(await job.restic());
-  job.outcome.backups = listed(all.filter(({ host }) => host === hostOf(from, tenant)));
-  const volumes = all.flatMap(({ host }) => host.split("@", 1).filter((volume) => host === hostOf(volume, tenant)));
+  job.outcome.backups = listed(backupsOf(all, from, tenant));
+  // Whoever asks for a machine is told of the other machines, and whoever asks for a volume of the other volumes.
+  const volumes = all.flatMap((stored) => volumesOf(stored, tenant)).filter((volume) => isAllDisks(volume) === isAllDisks(from));
   job.outcome.others = [...new Set(volumes)]
     .filter((volume) => volume !== from && volumeIdPattern.test(volume))
     .slice(0, othersMax);
@@ -18,10 +20,10 @@ export async function list(job: Job, from: string): Promise<void> {
 
 /** `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. */
 export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
-  const { volume, tenant, policy } = job.order;
+  const { volume, vm, tenant, policy } = job.order;
   const restic = await job.restic();
   const percent = isUpkeep ? policy.verifyPercent : 100;
-  const own = ["--host", hostOf(volume, tenant)];
+  const own = ["--host", hostOf(vm?.instance ?? volume, tenant)];
   job.say({ step: `verifying, with ${percent}% of the data` });
   await restic.run(["check", ...(percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`])]);
   job.outcome.verifiedPercent = percent;
@@ -31,7 +33,7 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
     const scope = retentionScope(job.order, await restic.list(...own));
     if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, "--prune"]);
   }
-  job.outcome.backups = listed(await restic.list(...own));
+  job.outcome.backups = listed(backupsOf(await restic.list(), vm === undefined ? volume : allDisksOf(vm.instance), tenant));
 }
 
 /**
@@ -62,10 +64,8 @@ export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promi
   });
 
 export const listed = (stored: readonly Stored[]) =>
-  stored.slice(-backupsListedMax).map((each) => ({
-    id: each.id.slice(0, 8),
-    at: each.at,
-    bytes: null,
-    consistency: consistencyOf(each),
-    ...setLabelOf(each),
-  }));
+  stored.slice(-backupsListedMax).map((each) => {
+    const machine = machineOf(each);
+    const labels = { ...setLabelOf(each), ...(machine && { machine }) };
+    return { id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each), ...labels };
+  });

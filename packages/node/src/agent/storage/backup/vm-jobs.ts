@@ -19,7 +19,7 @@ import { keepReplacedData } from "./replaced-data.ts";
 type Work = (over: AbortSignal) => Promise<void>;
 
 /** A driver's step that first prepares, then awaits `meet`, and only then commits. */
-type Step = (meet: () => Promise<void>) => Promise<void>;
+export type Step = (meet: () => Promise<void>) => Promise<void>;
 
 export async function carryOutVmJob(job: Job): Promise<void> {
   const { task, disks = [] } = job.order;
@@ -47,7 +47,7 @@ export async function undoVmAttempt(job: Job): Promise<void> {
 }
 
 /** Runs `work` when every step has prepared, and lets them commit afterwards. If a step or the work fails before that, none commits. */
-async function together([step, ...others]: readonly Step[], work: () => Promise<void>): Promise<void> {
+export async function together([step, ...others]: readonly Step[], work: () => Promise<void>): Promise<void> {
   await (step === undefined ? work() : step(() => together(others, work)));
 }
 
@@ -56,7 +56,7 @@ async function deleteSnapshots(job: Job, disks: readonly JobVolume[], name: stri
 }
 
 /** A folder's copy is made in the pause, and synced after it. */
-async function snapshotMachine(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
+export async function snapshotMachine(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
   const captures: Work[] = [];
   const steps: Step[] = [];
   await deleteSnapshots(job, disks, name);
@@ -111,7 +111,10 @@ async function whileStill(job: Job, work: Work): Promise<VmCapture> {
   return { consistency: "crash", why: "Firecracker has no guest agent", pauseMs: Math.round(performance.now() - began) };
 }
 
-const guestOf = (job: Job, task: Task): Guest => ({ runFolder: runPath(task), cgroups: job.launcher.locate(task).cgroups });
+export const guestOf = (job: Job, task: Task): Guest => ({
+  runFolder: runPath(task),
+  cgroups: job.launcher.locate(task).cgroups,
+});
 
 /**
  * Invariant: no disk changes before the log has ordered the swap, and that comes only when all copies are made. So a lack of room fails the

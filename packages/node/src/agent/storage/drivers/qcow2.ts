@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool, ToolError } from "../../workloads/runtime/tool.ts";
+import { dropIncompleteBitmaps } from "../../workloads/runtime/vm/backup-bitmaps.ts";
 import { endDiskCopy } from "../../workloads/runtime/vm/disk-copy.ts";
 import { askMonitor } from "../../workloads/runtime/vm/qmp.ts";
 import {
@@ -154,8 +155,9 @@ async function finishRestore(folder: string): Promise<void> {
 }
 
 export async function growImage(image: string, bytes: number): Promise<void> {
-  if ((await readImageInfo(image))["virtual-size"] < bytes)
-    await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
+  if ((await readImageInfo(image))["virtual-size"] >= bytes) return;
+  await dropIncompleteBitmaps(image);
+  await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
 }
 
 /** The options with which qemu-nbd(8) opens a snapshot, also while a machine has the image. */

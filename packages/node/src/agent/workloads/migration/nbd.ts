@@ -1,6 +1,6 @@
 /**
- * Reads and writes a drive through its QEMU's NBD server. That gives the content as a guest would see it, also of a qcow2 image that is open, and with
- * what QEMU has not flushed yet. The messages are those of doc/proto.md in github.com/NetworkBlockDevice/nbd.
+ * Reads and writes a drive through its QEMU's NBD server. That gives the content as a guest would see it, also of a qcow2 image that is open,
+ * and with what QEMU has not flushed yet. The messages are those of doc/proto.md in github.com/NetworkBlockDevice/nbd.
  */
 import { connect, type Socket } from "node:net";
 import { makeEngineSocket } from "../runtime/vm/engine-user.ts";
@@ -9,10 +9,14 @@ import type { Drive, Monitor } from "../runtime/vm/monitor.ts";
 /** In the run folder. */
 export const nbdSocket = "migration-disk";
 
-const options = { exportName: 1, structuredReply: 8 };
+const options = { exportName: 1, structuredReply: 8, setMetaContext: 10 };
+const optionReplies = { acknowledged: 1, metaContext: 4 };
 const magic = { request: 0x25_60_95_13, chunk: 0x66_8e_33_ef, simpleReply: 0x67_44_66_98 };
-const commands = { read: 0, write: 1, flush: 3, writeZeros: 6 };
-const chunkTypes = { data: 1, firstError: 2 ** 15 };
+const commands = { read: 0, write: 1, flush: 3, writeZeros: 6, blockStatus: 7 };
+const dontFragmentFlag = 4;
+const chunkTypes = { data: 1, blockStatus: 5, firstError: 2 ** 15 };
+/** QEMU sends at most 2 ** 17 extents of 8 bytes. */
+const extentBytesMax = 2 ** 20 + 4;
 
 /** Each export has the id of its drive as its name. `nbd-server-stop` ends them all. */
 export async function exportDrives(monitor: Monitor, runFolder: string, drives: readonly Drive[], writable: boolean) {
@@ -31,8 +35,8 @@ export class NbdClient {
   #sizeBytes = 0;
   #wake = (): void => undefined;
 
-  /** The connection closes when `signal` aborts. */
-  static async open(path: string, drive: string, signal: AbortSignal): Promise<NbdClient> {
+  /** The connection closes when `signal` aborts. `context` is the metadata that `listExtents` gives, such as "base:allocation". */
+  static async open(path: string, drive: string, signal: AbortSignal, context?: string): Promise<NbdClient> {
     const reader = new NbdClient(path, drive, signal);
     await reader.#take(18);
     // The client's flags: fixed newstyle, and no padding.
@@ -40,6 +44,7 @@ export class NbdClient {
     // With structured replies QEMU sends no bytes for a hole.
     reader.#sendOption(options.structuredReply, "");
     await reader.#take(20);
+    if (context !== undefined) await reader.#chooseContext(context);
     reader.#sendOption(options.exportName, drive);
     reader.#sizeBytes = (await reader.#take(10)).readUIntBE(2, 6);
     return reader;
@@ -58,12 +63,16 @@ export class NbdClient {
     this.#socket.on("error", () => undefined).on("close", () => this.#wake());
   }
 
-  /** Beyond its end the drive reads as zeros. */
-  async read(into: Buffer, offset: number): Promise<void> {
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Beyond its end the drive reads as zeros. With `isWhole`, QEMU reads all bytes without asking first where the holes are. */
+  async read(into: Buffer, offset: number, { isWhole = false } = {}): Promise<void> {
     const bytes = Math.min(into.length, this.#sizeBytes - offset);
     into.fill(0);
     if (bytes <= 0) return;
-    this.#request(commands.read, offset, bytes);
+    this.#request(commands.read, offset, bytes, isWhole ? dontFragmentFlag : 0);
     await this.#takeReply(into, offset);
   }
 
@@ -83,9 +92,10 @@ export class NbdClient {
     await this.#takeReply();
   }
 
-  #request(command: number, offset: number, bytes: number): void {
+  #request(command: number, offset: number, bytes: number, flags = 0): void {
     const request = Buffer.alloc(28);
     request.writeUInt32BE(magic.request);
+    request.writeUInt16BE(flags, 4);
     request.writeUInt16BE(command, 6);
     request.writeUIntBE(offset, 18, 6);
     request.writeUInt32BE(bytes, 24);
@@ -110,12 +120,43 @@ export class NbdClient {
     }
   }
 
+  /** At least one extent from `offset` on. They may end before the range does, or after it. */
+  async listExtents(offset: number, length: number): Promise<readonly { readonly bytes: number; readonly flags: number }[]> {
+    this.#request(commands.blockStatus, offset, length);
+    const extents: { bytes: number; flags: number }[] = [];
+    for (let isLast = false; !isLast;) {
+      const head = await this.#take(20);
+      const type = head.readUInt16BE(6);
+      const bytes = head.readUInt32BE(16);
+      if (head.readUInt32BE() !== magic.chunk || type >= chunkTypes.firstError || bytes > extentBytesMax) throw this.#failure;
+      isLast = (head.readUInt16BE(4) & 1) === 1;
+      const body = await this.#take(bytes);
+      for (let at = 4; type === chunkTypes.blockStatus && at + 8 <= bytes; at += 8)
+        extents.push({ bytes: body.readUInt32BE(at), flags: body.readUInt32BE(at + 4) });
+    }
+    if (!extents.some(({ bytes }) => bytes > 0)) throw this.#failure;
+    return extents;
+  }
+
   get #failure(): Error {
-    return new Error(`QEMU could not read or write the disk ${this.#drive}; check the link, and the room on both nodes`);
+    return new Error(
+      `QEMU could not read or write the disk ${this.#drive}; check its storage and the room there, and in a migration the link`,
+    );
+  }
+
+  /** The option has the export's name, the number of queries, and the query. Each name follows its length. */
+  async #chooseContext(context: string): Promise<void> {
+    const counted = (text: string): string => `\0\0\0${String.fromCharCode(text.length)}${text}`;
+    this.#sendOption(options.setMetaContext, `${counted(this.#drive)}\0\0\0\x01${counted(context)}`);
+    for (const expected of [optionReplies.metaContext, optionReplies.acknowledged]) {
+      const head = await this.#take(20);
+      if (head.readUInt32BE(12) !== expected || head.readUInt32BE(16) > 4_096) throw this.#failure;
+      await this.#take(head.readUInt32BE(16));
+    }
   }
 
   #sendOption(option: number, text: string): void {
-    const message = Buffer.from(`IHAVEOPT${"\0".repeat(8)}${text}`);
+    const message = Buffer.from(`IHAVEOPT${"\0".repeat(8)}${text}`, "latin1");
     message.writeUInt32BE(message.length - 16, message.writeUInt32BE(option, 8));
     this.#socket.write(message);
   }

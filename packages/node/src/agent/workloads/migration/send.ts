@@ -5,6 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { MigrationLimits, MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import { sendBitmapsAlong } from "../runtime/vm/backup-bitmaps.ts";
 import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
@@ -68,6 +69,7 @@ export async function sendMachine(s: Sending): Promise<void> {
   const { monitor, control } = s;
   // First, since its job puts a block node of its own on top of the drive.
   await endDiskCopy(s.runFolder, monitor);
+  await sendBitmapsAlong(monitor);
   const drives = (await listDrives(monitor)).filter(s.isMirrored);
   const seed = await readFile(join(s.runFolder, seedFile));
   for (let at = 0; at < seed.length; at += seedPieceBytes)

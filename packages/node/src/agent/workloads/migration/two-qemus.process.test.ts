@@ -8,7 +8,7 @@ import { duplexPair, type Duplex } from "node:stream";
 import { noDisksDigest } from "@aether/core/internal/workloads/migration/protocol";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Monitor } from "../runtime/vm/monitor.ts";
+import { listDrives, Monitor } from "../runtime/vm/monitor.ts";
 import { qemu } from "../runtime/vm/qemu-command.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
 import { has } from "../runtime/vm/testing/guests.ts";
@@ -32,9 +32,11 @@ async function startQemu(byte: number, ...more: readonly string[]) {
   return { runFolder, disk, signal, monitor: await vi.waitFor(() => Monitor.open(runFolder, "qmp", signal), 60_000) };
 }
 
+const startBoth = () => Promise.all([startQemu(1), startQemu(0, "-S", "-incoming", "defer")]);
+
 /** With checksums. The source waits for `onDial` before each connection. */
-async function migrate(onDial: (purpose: Purpose, copy: string) => unknown, isMirrored = () => true) {
-  const [source, target] = await Promise.all([startQemu(1), startQemu(0, "-S", "-incoming", "defer")]);
+async function migrate(onDial: (purpose: Purpose, copy: string) => unknown, isMirrored = () => true, machines = startBoth()) {
+  const [source, target] = await machines;
   const prepared = Promise.withResolvers<(purpose: Purpose, connection: Duplex) => void>();
   const digests = new Array<unknown>();
   const dial = async (purpose: Purpose): Promise<Duplex> => {
@@ -68,6 +70,21 @@ describe.skipIf(!has(qemu))("a transfer between two QEMUs (needs QEMU)", { timeo
   it("ends with equal disks and the same checksum", async () => {
     const { digests, isEqual } = await migrate(ignore);
     expect([digests, isEqual]).toEqual([[expect.stringMatching(/^(?!0+$)[0-9a-f]{64}$/), digests[0]], true]);
+  });
+
+  it("carries the bitmaps of backups with all changes until the switch, and no others", async () => {
+    const machines = startBoth();
+    const [source, target] = await machines;
+    const write = ({ monitor }: typeof source, offset: string) =>
+      monitor.ask("human-monitor-command", { "command-line": `qemu-io root "write -q ${offset} 512"` });
+    for (const name of ["aether-backup-1-root", "aether-copy-1"])
+      await source.monitor.ask("block-dirty-bitmap-add", { node: "root", name, granularity: MiB });
+    await write(source, "0");
+    await migrate((purpose) => purpose === "memory" && write(source, "1M"), undefined, machines);
+    await target.monitor.ask("cont");
+    await write(target, "2M");
+    const [drive] = await listDrives(target.monitor);
+    expect(drive?.bitmaps).toMatchObject([{ name: "aether-backup-1-root", count: 3 * MiB, recording: true, busy: false }]);
   });
 
   it("says so when it has copied no disk", async () => {

@@ -22,7 +22,7 @@ export interface ToolOptions {
   /** The most bytes of output. Default: 1 MiB. */
   readonly maxBuffer?: number;
   /** For its standard input. */
-  readonly input?: string;
+  readonly input?: string | Buffer;
 }
 
 /** The agent's environment without Aether's settings, with messages in English and with the sbin folders in PATH. */

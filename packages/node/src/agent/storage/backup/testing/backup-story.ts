@@ -64,6 +64,8 @@ export interface JobSetting {
   /** The agent's data folder. The repository is its child `repository`. */
   readonly folder: string;
   readonly driver: DiskDriver;
+  /** For a job on volumes of several drivers. */
+  readonly drivers?: Readonly<Record<string, DiskDriver>>;
   readonly instance: () => Instance | undefined;
   /** An agent that died has begun the job. */
   readonly isResumed?: true;
@@ -83,8 +85,9 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
     launcher: { locate: () => ({ cgroups: [], mark: "", pid: instance()?.pid, start: 0 }) },
     exec: (_task, { command }) => execute({ command, environment: process.env, cwd: folder }),
     logFile: () => undefined,
+    artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },
     tasks: () => [instance()?.task ?? []].flat(),
-    driver: () => Promise.resolve(driver),
+    driver: (storage) => Promise.resolve(setting.drivers?.[storage.driver] ?? driver),
     fetchSecrets: () => Promise.resolve([{ value: btoa(password) }]),
     onChange: () => undefined,
   };

@@ -96,7 +96,14 @@ export interface Drive {
   readonly bytes: number;
   readonly allocatedBytes: number;
   /** `count` is the bytes that each marks as written. */
-  readonly bitmaps: readonly { readonly name?: string; readonly count: number }[];
+  readonly bitmaps: readonly {
+    readonly name?: string;
+    readonly count: number;
+    readonly recording?: boolean;
+    readonly inconsistent?: boolean;
+  }[];
+  /** Of the node: "raw", "qcow2", or a job's filter. */
+  readonly format: string;
   readonly isWritable: boolean;
   /** It holds only what differs from an image. */
   readonly isOverlay: boolean;
@@ -107,6 +114,7 @@ interface BlockInfo {
   readonly inserted?: {
     readonly "node-name": string;
     readonly ro: boolean;
+    readonly drv: string;
     readonly backing_file_depth: number;
     readonly image: { readonly filename: string; readonly "virtual-size": number; readonly "actual-size"?: number };
     readonly "dirty-bitmaps"?: Drive["bitmaps"];
@@ -125,6 +133,7 @@ export const listDrives = async (monitor: Monitor): Promise<readonly Drive[]> =>
           bytes: inserted.image["virtual-size"],
           allocatedBytes: inserted.image["actual-size"] ?? inserted.image["virtual-size"],
           bitmaps: inserted["dirty-bitmaps"] ?? [],
+          format: inserted.drv,
           isWritable: !inserted.ro,
           isOverlay: inserted.backing_file_depth > 0,
         },

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { isPlugged, isReader } from "@aether/core/internal/workloads/spec/storage";
 import type { Task } from "../runtime.ts";
+import { dropIncompleteOfDrive } from "./backup-bitmaps.ts";
 import { driveOf } from "./disks.ts";
 import { heldMarker } from "./hold.ts";
 import { wholeSectors } from "./hot-plug.ts";
@@ -25,6 +26,8 @@ export async function growDisks(task: Task, runFolder: string, growDevices: () =
     return drive !== undefined && drive.bytes < size ? { "node-name": drive.node, size } : [];
   });
   if (growths.length > 0) await growDevices();
+  for (const drive of drives)
+    if (growths.some((growth) => growth["node-name"] === drive.node)) await dropIncompleteOfDrive(runFolder, drive);
   for (const growth of growths) await askMonitor(runFolder, "block_resize", AbortSignal.timeout(timesMs.grow), growth);
 }
 

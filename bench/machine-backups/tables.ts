@@ -1,0 +1,33 @@
+/** The figures of backups of whole machines as markdown, and the goal judged from them. Pure. */
+import { atMost, targetsTable } from "../goals.ts";
+import { fixed, markdown } from "../markdown.ts";
+import { median } from "../statistics.ts";
+
+export interface DiskTimes {
+  readonly diskGiB: number;
+  readonly firstMs: number;
+  /** One for each round. */
+  readonly laterMs: number[];
+  readonly readBytes: number[];
+}
+
+export interface MachineBackupsData {
+  readonly changedMiB: number;
+  readonly small: DiskTimes;
+  readonly large: DiskTimes;
+}
+
+export function machineBackupsBlock({ changedMiB, small, large }: MachineBackupsData): string {
+  const name = `backup of ${changedMiB} MiB of changes on ${large.diskGiB} GiB, beside ${small.diskGiB} GiB`;
+  const goal = atMost(name, median(large.laterMs) / median(small.laterMs), 1.5, "×");
+  const rows = [small, large].map(({ diskGiB, firstMs, laterMs, readBytes }) => [
+    `${diskGiB} GiB`,
+    fixed(firstMs / 1_000, 1),
+    laterMs.length,
+    fixed(median(laterMs) / 1_000, 2),
+    fixed(median(readBytes) / 2 ** 20, 0),
+  ]);
+  return [targetsTable([goal]), markdown([["disk", "first backup, s", "rounds", "later backup, s", "read, MiB"], ...rows])].join(
+    "\n\n",
+  );
+}

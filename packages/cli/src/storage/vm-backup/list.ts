@@ -1,0 +1,30 @@
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { Backup } from "@aether/core/internal/storage/job/shapes";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { holdsText, listStored, withSource, withVmBackups } from "./source.ts";
+
+const columns: readonly Column<Backup>[] = [
+  { title: "ID", cell: ({ id }) => id },
+  { title: "TIME", cell: ({ at }) => momentText(at) },
+  { title: "SIZE", cell: ({ bytes }) => (bytes === null ? "-" : bytesText(bytes)), right: true },
+  { title: "HOLDS", cell: holdsText },
+];
+
+/** `aether workload backup list NAME`. */
+export const run = withVmBackups((session) =>
+  withSource(session, async (source) => {
+    const { call, shell } = session;
+    const { instance, catalog } = source;
+    const isRead = catalog === undefined || call.switched("refresh");
+    const { backups, others } = isRead ? await listStored(session, source) : { backups: catalog.backups, others: [] };
+    const nextBackupAt = catalog?.nextBackupAt ?? null;
+    const none = `no backup of ${instance} is known${isRead ? "" : "; --refresh reads the repository"}`;
+    const table = renderTable(columns, backups, false, shell.columns).trimEnd();
+    printResult(call, shell, { instance, backups, others, nextBackupAt }, backups.length > 0 ? table : none);
+    if (nextBackupAt !== null) shell.err(`the next is due ${momentText(nextBackupAt)}\n`);
+    if (others.length > 0) shell.err(`note: the repository also has backups of ${others.join(", ")}\n`);
+    for (const problem of catalog?.problems ?? []) shell.err(`warning: ${instance}: ${problem}\n`);
+  }),
+);

@@ -1,0 +1,127 @@
+/** `aether workload restore NAME`: in place, or as a new workload. The latter also serves a cluster that does not have the machine. */
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import { withoutFirstImages } from "@aether/core/internal/storage/job/machine-files";
+import { keysNotCloned } from "@aether/core/internal/storage/vm-snapshot/clone-spec";
+import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { isReader } from "@aether/core/internal/workloads/spec/storage";
+import { clientOf, once, type Written } from "../../base/context/api.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { followStart } from "../../workloads/workload/follow.ts";
+import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
+import { readCatalog } from "../volume/backup-api.ts";
+import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
+import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
+
+interface Requested {
+  readonly workload: string;
+  readonly written: Written & { readonly answer: { readonly job: string } };
+}
+
+export const run = withVmBackups(async (session) => {
+  const { api, call, shell, connection } = session;
+  refuseWrongFlags(session);
+  const { workload, written, what } = await withSource(session, async (source) => {
+    const backup = await chooseBackup(session, source);
+    const chosen = { session, source, backup: backup.id };
+    const text = `backup ${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})`;
+    const contents = await readContents(chosen);
+    const isInPlace = source.catalog !== undefined && call.text("as") === undefined;
+    return { ...(await (isInPlace ? restoreInPlace(chosen, contents, text) : restoreAsNew(chosen, contents))), what: text };
+  });
+  if (!(await awaitJob(session, written.answer.job))) return;
+  const { node, outcome } = await clientOf(api).volumeBackups.job(written.answer.job);
+  if (outcome.kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${outcome.kept.whyNot}\n`);
+  for (const volume of outcome.kept?.volumes ?? [])
+    shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
+  const now = await readWorkload(api, workload);
+  const words = `${workload} on ${node} is restored from ${what}`;
+  if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);
+  shell.err(`${words}\n`);
+  await followStart(connection, workload, written, call, shell);
+});
+
+function refuseWrongFlags({ call }: MachineSession): void {
+  const name = call.text("as");
+  const isNew = name !== undefined || call.text("repository") !== undefined;
+  if (name !== undefined && !/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/.test(name))
+    throw usage(
+      `${JSON.stringify(name.slice(0, 60))} cannot name a workload`,
+      "write 1 to 40 lower-case letters, digits and inner hyphens",
+    );
+  if (isNew && call.switched("keep-definition"))
+    throw usage("a new workload has no definition to keep", "leave out --keep-definition");
+  if (!isNew && call.switched("stopped"))
+    throw usage("--stopped is for a new workload", "a machine that you have stopped stays so: aether workload stop NAME");
+}
+
+async function restoreInPlace(chosen: Chosen, { definition, names }: Contents, what: string): Promise<Requested> {
+  const { session, source, backup } = chosen;
+  const { api, call, shell, workload } = session;
+  const present = (await readWorkload(api, workload)).spec.template;
+  const changes = call.switched("keep-definition") ? [] : listChanges(present, definition.template);
+  for (const { name, volume } of source.catalog?.disks ?? []) {
+    const plan = (await readCatalog(api, volume)).restorePlan;
+    if (!names.includes(name)) shell.err(`note: the backup does not have ${volume}, which keeps its present data\n`);
+    else if (plan !== undefined)
+      shell.err(`the present data of ${volume} (${plan.replaces}) ${fateText(session, plan.whyNotKept)}\n`);
+  }
+  await noteAttachedVolumes(session, source.instance, "is not restored, and keeps its present data");
+  const former = changes.length === 0 ? "" : `, and brings back its former ${changes.join(", ")}`;
+  await confirmByName(
+    shell,
+    `this stops ${source.instance}, replaces its disks with ${what}${former}`,
+    workload,
+    call.switched("yes"),
+  );
+  if (changes.length > 0) await uploadBootFiles(chosen, definition.template);
+  const body = { backup, names, ...nodeOf(session), ...(changes.length > 0 && { template: definition.template }) };
+  return { workload, written: await clientOf(api).vmBackups.restore(source.instance, once({ body })) };
+}
+
+function fateText({ call }: MachineSession, whyNotKept: string | null): string {
+  if (whyNotKept !== null) return `cannot be brought back by --undo: ${whyNotKept}`;
+  return call.text("node") === undefined
+    ? "is kept for a day, while there is room"
+    : "is set aside if the machine changes its node";
+}
+
+/** The fields of the template that a restore changes. The volumes stay, and their first images no longer matter. */
+function listChanges(present: Template, stored: Template): readonly string[] {
+  const now = withoutFirstImages(present);
+  const former = withoutFirstImages({ ...stored, volumes: present.volumes });
+  const fields = Object.keys({ ...now, ...former }) as (keyof Template)[];
+  return fields.filter((field) => !isSameJson(now[field], former[field])).toSorted();
+}
+
+async function restoreAsNew(chosen: Chosen, { definition: stored, names }: Contents): Promise<Requested> {
+  const { session, source, backup } = chosen;
+  const { api, call, shell } = session;
+  const { instance: from, repository } = source;
+  const workload = call.text("as") ?? session.workload;
+  const { template, tenant } = stored;
+  const definition =
+    repository === undefined ? stored : { ...stored, backup: { ...defaultBackupPolicy, ...stored.backup, repository } };
+  await uploadBootFiles(chosen, template);
+  const body = { from, backup, names, definition, stopped: call.switched("stopped"), ...nodeOf(session) };
+  const written = await clientOf(api).vmBackups.restoreAs(workload, once({ body }));
+
+  const notCopied = from === `${workload}.0` ? [] : keysNotCloned(template);
+  if (notCopied.length > 0) shell.err(`note: under another name it does not get ${notCopied.join(", ")}\n`);
+  for (const { name } of template.volumes.filter((entry) => !isReader(entry) && !names.includes(entry.name)))
+    shell.err(`warning: the backup does not have the volume ${name}, which starts empty\n`);
+  const secrets = repository === undefined ? [] : secretPathsOf(template, tenant);
+  if (secrets.length > 0) shell.err(`note: no backup has secrets, and it starts only with ${printable(secrets.join(", "))}\n`);
+  return { workload, written };
+}
+
+function nodeOf({ call }: MachineSession): { readonly node?: string } {
+  const node = call.text("node");
+  return node === undefined ? {} : { node };
+}

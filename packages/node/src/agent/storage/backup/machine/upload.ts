@@ -1,0 +1,88 @@
+/** Stores a machine's tree with restic, and makes sure that restic has read no placeholder. */
+import { forgetAttempts } from "../backup.ts";
+import { hostOf, type Job } from "../job.ts";
+import { asCount, parseMessage, shortId } from "../restic-output.ts";
+import { isIncomplete, timeText, type Restic } from "../restic.ts";
+import { isNamedByContent } from "./format.ts";
+import type { BackupTree } from "./tree.ts";
+
+/** restic could not take all unchanged files from the parent, so the snapshot has zeros in their place. It is forgotten. */
+export class UnusableParent extends Error {}
+
+/** Of the snapshots that hold a part of a backup. It is no volume's and no machine's, so nothing lists or restores them. */
+export const partialHostOf = ({ order }: Job): string => hostOf(`partial:${order.vm?.instance}`, order.tenant);
+
+export class Upload {
+  readonly #job: Job;
+  readonly #restic: Restic;
+  readonly #tree: BackupTree;
+  #parent: string | undefined;
+  #addedBytes = 0;
+  readonly #partials: string[] = [];
+
+  constructor(job: Job, restic: Restic, tree: BackupTree, parent: string | undefined) {
+    this.#job = job;
+    this.#restic = restic;
+    this.#tree = tree;
+    this.#parent = parent;
+  }
+
+  /** Frees the room of the files that are staged. */
+  async storePart(): Promise<void> {
+    const { id } = await this.#store(partialHostOf(this.#job), []);
+    this.#parent = id;
+    this.#partials.push(id);
+    await this.#tree.releaseStaged();
+  }
+
+  async finish(tags: readonly string[]): Promise<{ id: string; bytes: number; addedBytes: number }> {
+    const { vm, tenant } = this.#job.order;
+    const stored = await this.#store(hostOf(vm?.instance ?? "", tenant), tags);
+    // The next backup removes them otherwise.
+    if (this.#partials.length > 0) await this.#restic.run(["forget", ...this.#partials]).catch(() => undefined);
+    return { ...stored, addedBytes: this.#addedBytes };
+  }
+
+  async #store(host: string, ownTags: readonly string[]): Promise<{ id: string; bytes: number }> {
+    const job = this.#job;
+    const tags = [`cluster=${job.order.cluster}`, `job=${job.id}`, ...ownTags].flatMap((tag) => ["--tag", tag]);
+    const parent = this.#parent === undefined ? ["--force"] : ["--parent", this.#parent, "--ignore-inode", "--ignore-ctime"];
+    let summary = parseMessage("");
+    const onLine = (line: string): void => {
+      const message = parseMessage(line);
+      if (message["message_type"] === "summary") summary = message;
+      else if (message["message_type"] === "status")
+        job.say({ step: "backing up", doneBytes: asCount(message["bytes_done"]), totalBytes: asCount(message["total_bytes"]) });
+    };
+    job.say({ step: "backing up" });
+    await this.#tree.complete();
+    const words = ["backup", "--json", "--host", host, "--time", timeText(job.order.at), ...tags, ...parent, "."];
+    try {
+      await this.#restic.run(words, { through: ['cd -- "$0" && exec "$@"', this.#tree.folder], onLine });
+      const id = shortId(summary["snapshot_id"]);
+      if (id === undefined) throw new Error("restic has named no backup");
+      await this.#verifyPlaceholders(id);
+      this.#addedBytes += asCount(summary["data_added"]);
+      return { id, bytes: asCount(summary["total_bytes_processed"]) };
+    } catch (error) {
+      await forgetAttempts(job, this.#restic).catch((failure: unknown) => {
+        // A snapshot that is known to be wrong must not stay unnoticed.
+        if (error instanceof UnusableParent || isIncomplete(error)) throw failure;
+      });
+      // restic says so if the parent's blobs are missing.
+      throw isIncomplete(error) && this.#tree.hasPlaceholders ? new UnusableParent(String(error)) : error;
+    }
+  }
+
+  /** Each line of `restic diff` is "+", "-" or the kinds of change, and a path. A file that is named by its content can only come or go. */
+  async #verifyPlaceholders(id: string): Promise<void> {
+    if (this.#parent === undefined || !this.#tree.hasPlaceholders) return;
+    let read: string | undefined;
+    const onLine = (line: string): void => {
+      const [, change, path = ""] = /^(\S+) +\/(\S+)$/.exec(line) ?? [];
+      if (isNamedByContent(path) && change !== "-" && !this.#tree.isStaged(path)) read = path;
+    };
+    await this.#restic.run(["diff", "--no-lock", this.#parent, id], { onLine });
+    if (read !== undefined) throw new UnusableParent(`restic has not taken ${read} from the backup ${this.#parent}`);
+  }
+}
