@@ -42,7 +42,9 @@ it("a restart writes no file through a link that the run before has left", async
 });
 
 it("a working folder that is deeper than the longest path is removed", async () => {
-  task = taskOf(script(`mkdir -p ${`${"d".repeat(200)}/`.repeat(25)}`));
+  // The Rust mkdir takes no such path at once.
+  const half = `${"d".repeat(200)}/`.repeat(13);
+  task = taskOf(script(`mkdir -p ${half} && cd ${half} && mkdir -p ${half}`));
   expect(await run()).toBe("");
   await runtime().remove(task);
   expect(existsSync(join(task.folder, "work"))).toBe(false);
