@@ -10,7 +10,7 @@ import { noMachine } from "./decide.ts";
 
 const Text = Schema.String;
 /** The command checks it. */
-const Stored = Schema.Unknown.annotate({
+const Stored = Schema.Any.annotate({
   description: "As in the backup's machine.json: a workload's `spec`, or its `template`.",
 });
 
