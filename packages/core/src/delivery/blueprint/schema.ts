@@ -96,7 +96,8 @@ export const serviceKeys = {
     is.whole(1, totalMax),
     "2",
     "all but `max_unavailable`",
-    "So many stay ready in an update, a drain, a rolling reboot or a host rollout, and scaling never goes below it. Instances with volumes are still updated one at a time.",
+    "So many stay ready in an update, a drain, a rolling reboot or a host rollout, and scaling never goes below it. " +
+      "Instances with volumes are still updated one at a time.",
   ),
   in_place: key(
     is.truth,

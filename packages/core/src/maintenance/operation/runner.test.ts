@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { disruptionOf } from "../../cluster/disruption/state.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
+import { PlacementReported } from "../../workloads/placement/events.ts";
+import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
 import { ApproveOperation, CancelOperation, PauseOperation, ReportTarget, ResumeOperation } from "./commands.ts";
 import { operationStopped } from "./conditions.ts";
 import type { StepContext } from "./kind.ts";
@@ -148,6 +150,22 @@ describe("an operation", () => {
     expect(disruptionOf(bench.world)).toMatchObject({ node: "n2", purpose: "operation" });
     bench.until();
     expect([begun, disruptionOf(bench.world)]).toEqual([["z", "n2", "n3", "n1"], undefined]);
+  });
+
+  it("takes a node with a primary after the other agents, and after the other members with the leader", () => {
+    const bench = new PatchBench("n1", "n2", "n3", "a", "z");
+    bench.must({ type: "RecordLeader", id: "home", node: "n1", member: 1, term: 2 }, memberOf("n1"));
+    const reported = placementSamples[1] as typeof PlacementReported.Type;
+    const { exclusive: _exclusive, ...made } = placementSamples[0]!;
+    for (const node of ["a", "n2"]) {
+      const placement = `db-${node}.0.5f3a9c1e`;
+      const state = { ...reported.state, phase: "running", roles: ["primary"] } as const;
+      bench.apply([{ ...made, id: placement, node }, PlacementReported.of(placement, { stamp: reported.stamp, state })]);
+    }
+    const begun = watchStep(bench, "boot");
+    bench.patch();
+    bench.until();
+    expect(begun).toEqual(["z", "a", "n3", "n1", "n2"]);
   });
 
   it("gives orders to a member that has no agent, and takes its receipts only", () => {
