@@ -44,6 +44,13 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "machine-templates",
+    about: "a machine without its first image, whose snapshots migrate, and its linked clone",
+    cost: "core",
+    process: ["packages/cli/src/storage/vm-snapshot/template.process.test.ts"],
+    covers: ["packages/cli/src/storage/vm-snapshot", "packages/node/src/agent/workloads/migration", ...domains("storage")],
+  },
+  {
     name: "lab",
     about: "two emulated machines, from empty disks to nodes",
     cost: "alone",

@@ -27,7 +27,7 @@ kernel = "${recipe}/built/vmlinuz"
 initrd = "${recipe}/built/initrd"
 memory = "${1.125 * memoryMiB + 160}MiB"
 command = "mkdir /ram; mount -t tmpfs -o size=${memoryMiB}m ram /ram; ${fillMemory(memoryMiB)}; echo ${readyLine}; exec sleep 9999"
-volumes = [{ name = "data", path = "/data", size = "${2 * diskMiB}MiB" }]
+volumes = [{ name = "data", path = "/data", size = "${2 * diskMiB}MiB", driver = "folder" }]
 `;
 
 export async function measureMigration(stage: Stage): Promise<MigrationData> {

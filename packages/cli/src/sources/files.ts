@@ -42,7 +42,11 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const foreign: ForeignFile[] = [];
   const documents = await readDocuments(paths, (file) => foreign.push(file));
   for (const note of noteForeign(foreign)) shell.err(`note: ${printable(note)}\n`);
-  const around = (file: string) => ({ ...fileEnvironment(file, shell.env), ...(isCommit && noEnvironment) });
+  const around = (file: string) => ({
+    ...fileEnvironment(file, shell.env),
+    mayLackImages: !isCommit,
+    ...(isCommit && noEnvironment),
+  });
   const { faults: found, ...read } = readFiles(documents, { around, stage, name: chosenName(call) });
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));

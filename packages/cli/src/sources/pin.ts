@@ -9,7 +9,7 @@ import type { Shell } from "../base/terminal/shell.ts";
 import { pinnedPolicy } from "../delivery/scaling/pin-model.ts";
 import { lockFlakes } from "../metal/fleet-file/lock-flakes.ts";
 import { beside, withAbsolutePaths } from "../workloads/workload/file.ts";
-import { pinnedSpec, type Pins } from "../workloads/workload/pin.ts";
+import { pinnedSpec, readClusterFacts, type Pins } from "../workloads/workload/pin.ts";
 import { inFile } from "./files.ts";
 
 const isLocal = ({ from }: Pick<Source, "from">): boolean => from !== "artifact" && from !== "registry";
@@ -50,6 +50,7 @@ export class Pinner {
       (workload) =>
         pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known, this.#isCommit),
       (scaling) => pinnedPolicy(scaling, (written) => beside(file, written), this.#connection, this.#shell, uploads),
+      (workload) => readClusterFacts(this.#connection, workload),
     );
   }
 }

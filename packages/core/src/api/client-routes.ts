@@ -467,6 +467,7 @@ export const clientRoutes = {
   vmSnapshots: {
     list: "GET /v1/workloads/{name}/snapshots",
     take: "PUT /v1/vm-snapshots/{id}",
+    takeTemplate: "PUT /v1/vm-templates/{id}",
     remove: "DELETE /v1/vm-snapshots/{id}",
     revert: "POST /v1/vm-snapshots/{id}/revert",
     clone: "POST /v1/vm-snapshots/{id}/clone",

@@ -30,7 +30,7 @@ import { readLogin, resolveImage } from "../workloads/registry/resolve.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
 import { countFileValues, countIncludedValues, valuesMax } from "./file-values.ts";
 import { readDocument } from "./git/commit-files.ts";
-import { pinObject } from "./pin-object.ts";
+import { orKnownImage, pinObject, readClusterFacts } from "./pin-object.ts";
 import type { PlanParts } from "./plan-handlers.ts";
 
 export type TextReaderParts = Pick<PlanParts, "store"> & { readonly secrets: Pick<MemberSecrets, "forAgent"> };
@@ -182,6 +182,7 @@ export class TextReader {
         if (model === undefined) return policy;
         return { ...policy, model: (await this.#pinOrRecordFault(fileObject, [], model)) as ArtifactPin };
       },
+      (workload) => readClusterFacts(this.#parts.store.world, this.#caller, workload),
     );
   }
 
@@ -189,7 +190,12 @@ export class TextReader {
     const table = findWorkloadTable(fileObject, index);
     const pinned: Pinned = {};
     for (const source of workload.sources) {
-      const pin = await this.#pinOrRecordFault(fileObject, [...table, ...parseKeyPath(source.key)], source);
+      const pin = await this.#pinOrRecordFault(
+        fileObject,
+        [...table, ...parseKeyPath(source.key)],
+        source,
+        workload.knownImages?.[source.key],
+      );
       Object.assign(pinned, { [source.key]: pin });
     }
     // The caller's tenant is only the default. If the file names another, the plan refuses the object.
@@ -203,9 +209,9 @@ export class TextReader {
   }
 
   /** An InputFault becomes a fault at the key `path`. Any other error fails the request. */
-  async #pinOrRecordFault(fileObject: FileObject, path: Path, source: Omit<Source, "key">): Promise<Pin> {
+  async #pinOrRecordFault(fileObject: FileObject, path: Path, source: Omit<Source, "key">, known?: Pin): Promise<Pin> {
     try {
-      return await this.#pinSource(fileObject, source);
+      return await orKnownImage(this.#pinSource(fileObject, source), known);
     } catch (error) {
       if (!(error instanceof InputFault)) throw error;
       this.#faults.push(placeAt(fileObject, { message: error.message, hint: error.hint, path }));

@@ -20,18 +20,20 @@ import {
 export const run = withMachine(async (session) => {
   const { api, call, shell, connection } = session;
   const workload = call.arg("name");
-  const named = call.text("snapshot");
   if (!/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/.test(workload))
     throw usage(
       `${JSON.stringify(workload.slice(0, 60))} cannot name a workload`,
       "write 1 to 40 lower-case letters, digits and inner hyphens",
     );
+  if (call.switched("now") && call.text("snapshot") !== undefined)
+    throw usage("--now and --snapshot exclude each other", "leave one out");
+  const instance = await chooseInstance(session);
+  const named = call.text("snapshot") ?? (call.switched("now") ? undefined : await findTemplate(session, instance));
   if (named === undefined && call.switched("detach"))
     throw usage(
       "--detach needs --snapshot, because this command removes the temporary one",
       "take one first: aether workload snapshot create NAME",
     );
-  const instance = await chooseInstance(session);
   const written = await (named === undefined ? cloneNow(session, instance) : clone(session, instance, named));
   if (call.switched("detach")) return;
   if (!call.switched("stopped")) return followStart(connection, workload, written, call, shell);
@@ -39,10 +41,23 @@ export const run = withMachine(async (session) => {
   printResult(call, shell, await readWorkload(api, workload), words);
 });
 
+/** The name of the newest template, if the machine has one. */
+async function findTemplate({ api, shell, workload }: MachineSession, instance: string): Promise<string | undefined> {
+  const { snapshots } = await clientOf(api).vmSnapshots.list(workload);
+  const name = snapshots.findLast((each) => each.instance === instance && each.isTemplate === true)?.name;
+  if (name !== undefined) shell.err(`cloning the template ${name}\n`);
+  return name;
+}
+
 async function clone(session: MachineSession, instance: string, name: string): Promise<Written> {
   const { api, call, shell } = session;
   const snapshot = await findSnapshot(session, instance, name);
-  const body = { workload: call.arg("name"), keepTpm: call.switched("keep-tpm"), stopped: call.switched("stopped") };
+  const body = {
+    workload: call.arg("name"),
+    keepTpm: call.switched("keep-tpm"),
+    stopped: call.switched("stopped"),
+    ...(call.switched("full") && { full: true }),
+  };
   const written = await clientOf(api).vmSnapshots.clone(`${instance}.${name}`, once({ body }));
   if (snapshot.consistency === "crash") shell.err(`note: the copy is ${captureText(snapshot)}\n`);
   if (snapshot.notCloned.length > 0) shell.err(`note: the clone does not get ${snapshot.notCloned.join(", ")}\n`);

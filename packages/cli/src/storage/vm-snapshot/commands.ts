@@ -13,7 +13,7 @@ export const vmSnapshotCommands: readonly CommandSpec[] = [
     about:
       "With its UEFI variables, its TPM and its definition; without its memory. The guest\n" +
       "agent freezes the file systems meanwhile. Without one the snapshot is crash-consistent.\n" +
-      "Attached volumes are left out. A machine with snapshots does not migrate.",
+      "Attached volumes are left out. Snapshots go along when the machine migrates.",
     examples: [{ line: "aether workload snapshot create office --name before-update", about: "" }],
     args: [machine],
     flags: [text("name", "NAME", "default: the time"), detach, patience],
@@ -51,16 +51,30 @@ export const vmSnapshotCommands: readonly CommandSpec[] = [
     load: () => import("./revert.ts"),
   },
   {
+    path: ["workload", "template"],
+    summary: "Stop a virtual machine, and keep it as a template for clones",
+    about:
+      "The template is a snapshot. Its clones share its blocks, so on qcow2 and zfs they are\n" +
+      "made in a moment. For a new version, start the machine, change it, and run this again.",
+    examples: [{ line: "aether workload template debian", about: "" }],
+    args: [machine],
+    flags: [text("name", "NAME", "of the snapshot (default: template-TIME)"), detach, patience],
+    outputs: tableAndJson,
+    load: () => import("./template.ts"),
+  },
+  {
     path: ["workload", "clone"],
     summary: "Make a new workload from a copy of a virtual machine",
     about: "The clone has its own disks, addresses, identity and TPM. It starts on the node\nof its source, which runs on.",
     examples: [
-      { line: "aether workload clone office office-test", about: "as it is now" },
+      { line: "aether workload clone office office-test", about: "from its template, or as it is now" },
       { line: "aether workload clone base shop --snapshot clean", about: "" },
     ],
     args: [machine, { name: "name", about: "of the new workload" }],
     flags: [
-      text("snapshot", "NAME", "from this snapshot (default: a temporary one)"),
+      text("snapshot", "NAME", "from this snapshot (default: the newest template, or a temporary one)"),
+      { name: "now", kind: "switch", about: "copy the machine as it is now, also if it has a template" },
+      { name: "full", kind: "switch", about: "copy all data, and share no blocks with the source" },
       { name: "keep-tpm", kind: "switch", about: "copy the TPM, so that both machines have its secrets" },
       { name: "stopped", kind: "switch", about: "do not start it" },
       detach,

@@ -11,7 +11,11 @@ const columns: readonly Column<VmSnapshotShown>[] = [
   { title: "TIME", cell: ({ at }) => momentText(at) },
   { title: "VOLUMES", cell: ({ disks }) => disks.join(", "), wide: true },
   { title: "A REVERT CHANGES", cell: ({ changes }) => changes.join(", ") || "-", wide: true },
-  { title: "HOLDS", cell: (each) => (each.unusable === null ? captureText(each) : `unusable: ${each.unusable}`) },
+  {
+    title: "HOLDS",
+    cell: (each) =>
+      each.unusable === null ? `${each.isTemplate ? "a template; " : ""}${captureText(each)}` : `unusable: ${each.unusable}`,
+  },
 ];
 
 /** `aether workload snapshot list NAME`. */

@@ -32,8 +32,8 @@ command = "echo 0 >/proc/sys/vm/dirty_writeback_centisecs; exec httpd -f -h /tmp
 health = { command = ["true"], interval = "2s", timeout = "1m", failures = 1000 }
 backup = { max_pause = "5m" }
 volumes = [
-  { name = "root", path = "/", size = "48MiB" },
-  { name = "data", path = "/data", size = "16MiB" },
+  { name = "root", path = "/", size = "48MiB", driver = "folder" },
+  { name = "data", path = "/data", size = "16MiB", driver = "folder" },
   { name = "more", path = "/more", size = "16MiB", driver = "qcow2" },
 ]`;
 

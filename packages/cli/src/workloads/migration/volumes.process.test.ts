@@ -37,7 +37,7 @@ image = "${imageFiles["disk.raw"]}"
 memory = "160MiB"
 singleton = true
 command = "yes | head -c 4000000 >/data/ballast; n=$(tail -1 /data/log); while n=$((n + 1)); do echo $n >>/data/log; sync; sleep 0.3; done"
-volumes = [{ name = "data", path = "/data", size = "32MiB" }]
+volumes = [{ name = "data", path = "/data", size = "32MiB", driver = "folder" }]
 `;
 
 describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", { timeout: 400_000 }, () => {

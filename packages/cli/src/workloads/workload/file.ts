@@ -33,7 +33,11 @@ export async function readWorkloadFile(
     decode: decodeToml,
   });
   refuseOtherKind(path, text, "workload file");
-  const parsed = parseWorkloadFile(text, fileEnvironment(path, env), name ?? basename(path, extname(path)));
+  const parsed = parseWorkloadFile(
+    text,
+    { ...fileEnvironment(path, env), mayLackImages: true },
+    name ?? basename(path, extname(path)),
+  );
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/workload-toml.md");
   return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };
 }

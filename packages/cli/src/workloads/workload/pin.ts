@@ -1,6 +1,8 @@
 /** Turns the paths, names and tags of a workload file into digests. */
+import { existsSync } from "node:fs";
 import { basename } from "node:path";
-import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
+import { fitToCluster, hasMachineDisks, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
+import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
@@ -15,7 +17,9 @@ import { expectCommand, expectRunnable, type Processors } from "../artifact/runn
 import type { Connection } from "../../base/context/connection.ts";
 import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
-import { Failure } from "../../base/terminal/failure.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import { Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 /** What has been asked or hashed for earlier workloads of the same command. So a name stands for one version in all of them. */
@@ -23,7 +27,7 @@ export type Pins = Map<string, Promise<unknown>>;
 
 /** `asCommit`: a folder counts without what git ignores, as for a git source. */
 export async function pinnedSpec(
-  { file, sources }: ParsedWorkload,
+  { file, sources, knownImages = {} }: ParsedWorkload,
   connection: Connection,
   shell: Shell,
   uploads: boolean,
@@ -50,6 +54,7 @@ export async function pinnedSpec(
     return withUploadFile(path, pinFile, asCommit);
   };
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
+    if (isGoneImage(file, { key, from, text })) return knownImages[key] ?? refuseGoneImage(text);
     if (from === "file" && key === "image" && inferKind(file) === "container") return pinArchive(text, basename(text));
     if (from === "file")
       return key === "artifact"
@@ -70,6 +75,7 @@ export async function pinnedSpec(
     }
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+      if (knownImages[key] !== undefined) return knownImages[key];
       const other =
         inferKind(file) === "container" && key === "image"
           ? `for Docker Hub's image, write docker.io/library/${text}`
@@ -84,7 +90,9 @@ export async function pinnedSpec(
     const use = isSlow(source)
       ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool, file.processors]
       : [file.tenant];
-    Object.assign(pinned, { [source.key]: await remembered([source.from, source.text, use], () => pin(source)) });
+    Object.assign(pinned, {
+      [source.key]: await remembered([source.from, source.text, use, knownImages[source.key]], () => pin(source)),
+    });
   }
   const { limitsRollouts, ...plain } = toSpec(file, pinned);
   const spec = limitsRollouts === true && (await readFeatureLevel(connection.api)) >= 6 ? { ...plain, limitsRollouts } : plain;
@@ -94,8 +102,28 @@ export async function pinnedSpec(
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 
+export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
+  const existing = await readWorkload(api, workload).catch((error: unknown) => {
+    if (error instanceof Failure && error.reason === "not_found") return undefined;
+    throw error;
+  });
+  return { featureLevel: await readFeatureLevel(api), existing: existing?.spec };
+}
+
+/** A machine's file leaves the driver of its disks, and images that are gone, to the cluster. */
+export const fitFile = async (parsed: ParsedWorkload, connection: Connection): Promise<ParsedWorkload> =>
+  hasMachineDisks(parsed.file) ? fitToCluster(parsed, await readClusterFacts(connection, parsed.name)) : parsed;
+
+const isGoneImage = (file: ParsedWorkload["file"], { key, from, text }: Source): boolean =>
+  from === "file" && isDiskImage(file, key) && !existsSync(text);
+
+function refuseGoneImage(path: string): never {
+  throw usage(`there is no file ${printable(path)}`, "write its path relative to the workload file");
+}
+
 /** What a dry run can tell of a local artifact without a cluster. */
 export async function checkLocalArtifact({ file, sources }: ParsedWorkload): Promise<void> {
+  for (const source of sources) if (isGoneImage(file, source)) refuseGoneImage(source.text);
   const path = sources.find(({ key, from }) => key === "artifact" && from === "file")?.text;
   if (path !== undefined)
     await withRunnable(

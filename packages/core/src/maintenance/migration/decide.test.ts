@@ -182,7 +182,8 @@ it("below feature level 7 a machine does not leave its snapshots behind", () => 
     }),
   ]);
   expect(bench.migrate()).toBe(
-    "db.0 cannot migrate: its volume db.0.data has snapshots, which move only with feature level 7 (or remove each, as with: aether volume remove db.0.data --snapshot s)",
+    "db.0 cannot migrate: its volume db.0.data has snapshots, which move only with feature level 7 " +
+      "(or remove each, as with: aether volume remove db.0.data --snapshot s)",
   );
   const capture = { consistency: "stopped", pauseMs: 0 } as const;
   bench.apply([
@@ -273,7 +274,7 @@ it("a snapshot that the rows learn of during the transfer prevents the commit", 
   bench.report("a2");
   expect(row()).toMatchObject({
     phase: "aborted",
-    why: "its volume db.0.data has snapshots, which move only with feature level 7 (or remove each, as with: aether volume remove db.0.data --snapshot s)",
+    why: expect.stringContaining("its volume db.0.data has snapshots, which move only with feature level 7"),
   });
 });
 

@@ -274,7 +274,7 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     return reject(
       "conflict",
       `${id} is a root disk, and ${storage.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
-      "it can change among folder, shared and nfs, or between zfs and lvm",
+      "it can change among folder, shared and nfs, or among qcow2, zfs and lvm",
     );
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
   if (storage.driver === "drbd" && row.driver !== "drbd") {

@@ -154,7 +154,14 @@ function takenEvents(world: World, job: VmJob, { snapshot, capture }: Outcome): 
   if (template === undefined) return listed;
   return [
     ...listed,
-    events.VmSnapshotTaken.of(snapshotIdOf(job), { takenAt, tenant: job.tenant, disks: job.vm.disks, template, capture }),
+    events.VmSnapshotTaken.of(snapshotIdOf(job), {
+      takenAt,
+      tenant: job.tenant,
+      disks: job.vm.disks,
+      template,
+      capture,
+      ...(job.vm.isTemplate && { isTemplate: true }),
+    }),
   ];
 }
 

@@ -66,8 +66,12 @@ export const VmTask = Schema.Struct({
   /** The first is the job's own volume. */
   disks: Disks,
   keepsDefinition: optional(Schema.Literal(true)),
-  /** `disks`: the new volume for each of the machine's. */
-  clone: optional(Schema.Struct({ workload: text(40), disks: Disks, keepsTpm: Schema.Boolean })),
+  /** The snapshot is a template. Feature level 7. */
+  isTemplate: optional(Schema.Literal(true)),
+  /** `disks`: the new volume for each of the machine's. `isLinked` (feature level 7): they may share the snapshot's blocks. */
+  clone: optional(
+    Schema.Struct({ workload: text(40), disks: Disks, keepsTpm: Schema.Boolean, isLinked: optional(Schema.Literal(true)) }),
+  ),
   /** Of a backup or a restore: the name of each disk, in the machine's definition and in the backup. Feature level 7. */
   names: optional(Schema.Array(Name)),
   /** Of a restore: the template that the machine gets with its disks. Feature level 7. */

@@ -11,10 +11,10 @@ const operator = { roles: ["operator"], tenants: "own", id: SnapshotId } as cons
 const Flag = Schema.optionalKey(Schema.Boolean);
 
 export const revertFields = { keepDefinition: Flag };
-export const cloneFields = { workload: Name, keepTpm: Flag, stopped: Flag };
+export const cloneFields = { workload: Name, keepTpm: Flag, stopped: Flag, full: Flag };
 
 /** Each answers with `{job}`, the job on the volumes that does the work. */
-export const TakeVmSnapshot = defineCommand({ ...operator, type: "TakeVmSnapshot", fields: {} });
+export const TakeVmSnapshot = defineCommand({ ...operator, type: "TakeVmSnapshot", fields: { isTemplate: Flag } });
 export const RevertVm = defineCommand({ ...operator, type: "RevertVm", fields: revertFields });
 export const CloneVm = defineCommand({ ...operator, type: "CloneVm", fields: cloneFields });
 /** `job` is null if no disk has the snapshot any more. */

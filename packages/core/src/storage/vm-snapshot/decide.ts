@@ -52,6 +52,8 @@ interface Subject {
 /** Of one workload. Snapshots that their disks have lost count too, until they are removed. */
 const snapshotsMax = 1_000;
 const requiredLevel = 6;
+/** Of templates and linked clones. An older agent ignores both, and makes full copies. */
+const linkingLevel = 7;
 
 export const vmSnapshotRules = [
   TakeVmSnapshot.decidedBy(withMachine(takeSnapshot)),
@@ -95,8 +97,10 @@ function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSn
 
 // Stage 2: taking a snapshot.
 
-function takeSnapshot(subject: Subject, { id }: typeof TakeVmSnapshot.Type): Decision {
+function takeSnapshot(subject: Subject, { id, isTemplate }: typeof TakeVmSnapshot.Type): Decision {
   const { world, workload, instance, slot, snapshotName } = subject;
+  if (isTemplate === true && featureLevelOf(world) < linkingLevel)
+    return reject("feature_level", `templates need feature level ${linkingLevel}`, "see: aether cluster upgrade --help");
   if (world.get(vmSnapshots, id) !== undefined)
     return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
 
@@ -109,7 +113,7 @@ function takeSnapshot(subject: Subject, { id }: typeof TakeVmSnapshot.Type): Dec
   const isScheduled = false;
   const overQuota = snapshotExcess(world, disks[0] ?? "", isScheduled, disks);
   if (overQuota !== null) return reject("conflict", overQuota);
-  return requestJob(subject, { kind: "snapshot", name: snapshotName }, { disks });
+  return requestJob(subject, { kind: "snapshot", name: snapshotName }, { disks, ...(isTemplate === true && { isTemplate }) });
 }
 
 /** The ids of the instance's volumes, without those of other workloads that it only reads. */
@@ -208,7 +212,7 @@ function definitionRefusal({ world, context, workload }: Subject, snapshot: VmSn
 /** The new workload is declared in the entry that requests the job, and waits until the job has made its disks. */
 function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof CloneVm.Type): Decision {
   const { world, context, workload: source, snapshotName } = subject;
-  const { workload: cloneName, keepTpm, stopped } = command;
+  const { workload: cloneName, keepTpm, stopped, full } = command;
   const unusable = unusableRefusal(subject, snapshot);
   if (unusable !== null) return unusable;
 
@@ -217,17 +221,28 @@ function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof Cl
 
   // The clone has the snapshot's template and one replica, without what two machines cannot share, such as fixed addresses.
   const spec = cloneSpec(source.row.spec, templateOfSnapshot(world, snapshot));
-  const declaration = declareWorkload(world, cloneName, spec, context);
+  const declaration = declareWorkload(world, cloneName, spec, context, true);
   if ("rejected" in declaration) return declaration;
 
-  const { disks, tenant } = snapshot.row;
+  const { disks, tenant, isTemplate } = snapshot.row;
   const overQuota = cloneExcess(world, tenant, disks);
   if (overQuota !== null) return reject("conflict", overQuota, `see: aether tenant show ${tenant}`);
 
   const workloadEvents = [...declaration.events];
   if (stopped === true) workloadEvents.push(WorkloadStopped.of(cloneName, {}));
-  const clone = { workload: cloneName, disks: ownVolumes(cloneName, "0", spec.template), keepsTpm: keepTpm === true };
-  return requestJob(subject, { kind: "clone", name: snapshotName }, { disks, clone }, workloadEvents);
+  const isLinked = full !== true && featureLevelOf(world) >= linkingLevel;
+  const clone = {
+    workload: cloneName,
+    disks: ownVolumes(cloneName, "0", spec.template),
+    keepsTpm: keepTpm === true,
+    ...(isLinked && { isLinked }),
+  };
+  return requestJob(
+    subject,
+    { kind: "clone", name: snapshotName },
+    { disks, clone, ...(isTemplate && { isTemplate }) },
+    workloadEvents,
+  );
 }
 
 /** A snapshot can be neither reverted to nor cloned once any of its disks has lost it, or belongs to another workload. */

@@ -6,11 +6,18 @@ import { Disks, VmCapture } from "../job/shapes.ts";
 
 const first = { v: 1, level: 6 } as const;
 
-/** Each of the disks has a snapshot of this name and time in its catalog. */
+/** Each of the disks has a snapshot of this name and time in its catalog. `isTemplate` is of feature level 7. */
 export const VmSnapshotTaken = defineEvent({
   ...first,
   type: "VmSnapshotTaken",
-  fields: { takenAt: Timestamp, tenant: Schema.NullOr(Name), disks: Disks, template: Template, capture: VmCapture },
+  fields: {
+    takenAt: Timestamp,
+    tenant: Schema.NullOr(Name),
+    disks: Disks,
+    template: Template,
+    capture: VmCapture,
+    isTemplate: Schema.optionalKey(Schema.Literal(true)),
+  },
 });
 /** From now on some of the disks may be reverted, and others not. */
 export const VmRevertBegun = defineEvent({ ...first, type: "VmRevertBegun", fields: {} });

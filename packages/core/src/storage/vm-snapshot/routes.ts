@@ -29,6 +29,8 @@ export const VmSnapshotShown = named(
     notCloned: Texts,
     /** Why it can only be removed. */
     unusable: Schema.NullOr(Text),
+    /** `aether workload clone` copies the newest such snapshot by default. */
+    isTemplate: Schema.optionalKey(Schema.Literal(true)),
   }),
 );
 export type VmSnapshotShown = typeof VmSnapshotShown.Type;
@@ -64,6 +66,13 @@ export const vmSnapshotRoutes = routeGroup("vmSnapshots", "Snapshots of whole vi
     path: "/v1/vm-snapshots/{id}",
     summary: "Take a snapshot of a machine",
     command: (_world, { params }) => TakeVmSnapshot.unparsed(params.id, {}),
+  }),
+  takeTemplate: route({
+    ...write,
+    method: "PUT",
+    path: "/v1/vm-templates/{id}",
+    summary: "Take a snapshot of a machine as a template, whose clones are made without a copy",
+    command: (_world, { params }) => TakeVmSnapshot.unparsed(params.id, { isTemplate: true }),
   }),
   remove: route({
     ...write,
@@ -104,5 +113,6 @@ export function showSnapshot(world: World, snapshot: VmSnapshot, present: Templa
     changes: fields.filter((field) => !isSameJson(present[field], template[field])).toSorted(),
     notCloned: keysNotCloned(template),
     unusable: explainUnusable(world, snapshot),
+    ...(row.isTemplate && { isTemplate: true }),
   };
 }

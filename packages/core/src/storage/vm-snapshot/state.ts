@@ -32,8 +32,8 @@ export function formatSnapshotRemoval(world: World, volume: string, { name, at }
 
 export function evolveVmSnapshot(row: VmSnapshotRow | undefined, event: VmSnapshotEvent): VmSnapshotRow | undefined {
   if (event.type === "VmSnapshotTaken") {
-    const { takenAt, tenant, disks, template, capture } = event;
-    return { takenAt, tenant, disks, template, capture, isReverting: false };
+    const { takenAt, tenant, disks, template, capture, isTemplate } = event;
+    return { takenAt, tenant, disks, template, capture, isReverting: false, ...(isTemplate && { isTemplate }) };
   }
   if (row === undefined) throw new Error(`${event.type} of snapshot ${event.id}, which does not exist`);
   switch (event.type) {

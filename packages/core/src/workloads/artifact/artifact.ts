@@ -16,8 +16,8 @@ export const artifact = defineNoun({
   routes: [artifactRoutes],
   controller: {
     name: "artifact-expiry",
-    // Late for `app-service`, `deployment`, `machine`, `node-pin`, `node-system`, `profile`, `rollout`, `vm-snapshot`, `workload`: they
-    // tell whether an expired artifact is still in use.
+    // Late for `agent`, `app-service`, `cluster`, `deployment`, `machine`, `node-pin`, `node-system`, `profile`, `rollout`, `vm-snapshot`,
+    // `volume`, `workload`: they tell whether an expired artifact is still in use.
     watches: [artifacts.name],
     // An expired artifact that is still in use stays due, so a later sweep finds it.
     reconcile: (world, { due }) => due.flatMap(({ id }) => (isInUse(world, id) ? [] : [ExpireArtifact.of(id, {})])),

@@ -10,6 +10,7 @@ import { installProfiles } from "../../metal/objects/state.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { workloads } from "../workload/state.ts";
 import type { ArtifactEvent, Tag } from "./events.ts";
+import { listArtifactsOfSnapshot, listNeededArtifacts } from "./needed.ts";
 import { isBlobTag, shortDigest, tagText } from "./names.ts";
 
 export interface ArtifactRow {
@@ -45,14 +46,27 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }
 
-/** The workloads, services and queued deployments that name it, also removed ones and by a snapshot. */
+/** The workloads, services and queued deployments that need it, also removed ones and by a snapshot. */
 export const findUsers = (world: World, digest: string, caller?: Identity): readonly string[] =>
   [
-    ...world.by(workloads, "artifact", digest).map(({ id, row }) => [id, row.spec.tenant] as const),
-    ...world.by(vmSnapshots, "artifact", digest).map(({ id, row }) => [id.split(".", 1).join(), row.tenant] as const),
+    ...world
+      .by(workloads, "artifact", digest)
+      .filter(({ id, row }) =>
+        [row.spec, ...row.earlier, row.staged?.spec, row.released?.previous].some(
+          (each) => each != null && includes(listNeededArtifacts(world, id, row.spec, each.template), digest),
+        ),
+      )
+      .map(({ id, row }) => [id, row.spec.tenant] as const),
+    ...world
+      .by(vmSnapshots, "artifact", digest)
+      .filter(({ row }) => includes(listArtifactsOfSnapshot(world, row.template), digest))
+      .map(({ id, row }) => [id.split(".", 1).join(), row.tenant] as const),
     ...world.by(services, "artifact", digest).map(({ id, row }) => [id, row.tenant] as const),
     ...world.by(deployments, "artifact", digest).map(({ id, row }) => [id, row.release.spec.tenant] as const),
   ].flatMap(([id, tenant]) => (caller === undefined || sees(caller, tenant) ? id : []));
+
+const includes = (files: readonly { readonly digest: string }[], digest: string): boolean =>
+  files.some((file) => file.digest === digest);
 
 /** A profile or a machine's plan that installs it, in words. */
 export const installedBy = (world: World, digest: string): string | undefined =>

@@ -26,6 +26,8 @@ export interface ParsedWorkload {
   readonly name: string;
   readonly file: WorkloadFile;
   readonly sources: readonly Source[];
+  /** The images that the running workload has for these sources. They stand in for a file or an artifact that is gone. */
+  readonly knownImages?: Pinned;
   /** What is valid, and probably not meant. */
   readonly warnings?: readonly string[];
 }
@@ -121,6 +123,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
     if (from === "build" && around.isFolder?.(text) === false)
       reader.fault(["build", "context"], `there is no folder ${text}`, "write its path relative to the workload file");
     if (from !== "file" || around.isFile(text)) continue;
+    if (around.mayLackImages === true && isDiskImage(file, key) && around.isFolder?.(text) !== true) continue;
     const place = key.split(".").map((part) => (/^\d/.test(part) ? Number(part) : part));
     if (around.isFolder?.(text) !== true)
       reader.fault(place, `there is no file ${text}`, "write its path relative to the workload file");
@@ -155,6 +158,11 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
       );
   }
 }
+
+/** Whether the key names an image that is only copied into a new volume of a machine. */
+export const isDiskImage = (file: WorkloadFile, key: Source["key"]): boolean =>
+  inferKind(file) === "vm" &&
+  (key === "image" ? file.volumes?.some(({ path }) => path === "/") === true : key.endsWith(".image"));
 
 /** An argument such as "--port=$PORT", as opposed to a script. */
 const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;

@@ -22,6 +22,8 @@ export interface FileEnvironment {
   readonly unsetHint?: string;
   readonly isFile: (path: string) => boolean;
   readonly isFolder?: (path: string) => boolean;
+  /** The file of a disk's image may be gone. Whoever pins the workload then checks that the cluster knows the image. */
+  readonly mayLackImages?: boolean;
   readonly readText: (path: string) => IncludedText;
 }
 

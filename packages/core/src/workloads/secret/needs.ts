@@ -1,5 +1,7 @@
 import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import type { World } from "../../kernel/world.ts";
+import { artifacts } from "../artifact/state.ts";
+import { artifactsOf } from "../spec/artifacts.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { hasShadowingName } from "../names/view.ts";
 import { scopedNamesNeed } from "../spec/needs.ts";
@@ -30,12 +32,19 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
       ? ["level-6:a registry's login"]
       : []),
+    // An older agent would wait for an image that the cluster has released.
+    ...(lacksImage(world, spec) ? ["level-7:a machine without its first image"] : []),
     ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
   return [
     ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),
   ];
 }
+
+const lacksImage = (world: World, { template }: WorkloadSpec): boolean =>
+  template.kind === "vm" &&
+  template.volumes.length > 0 &&
+  artifactsOf(template).some(({ digest }) => world.get(artifacts, digest) === undefined);
 
 /** What keeps strangers and other tenants from the workload's ports, and it from theirs. */
 function closureNeeds(world: World, spec: WorkloadSpec): readonly string[] {

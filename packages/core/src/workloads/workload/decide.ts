@@ -14,6 +14,7 @@
  * Most commands that find their work done succeed without an event. The rules check first who asks, then who owns the workload, and then
  * what is asked. The first refusal is the answer.
  */
+import { listNeededArtifacts } from "../artifact/needed.ts";
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
@@ -40,7 +41,6 @@ import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../tenant/backup-policy.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { artifactsOf } from "../spec/artifacts.ts";
 import { level6Keys } from "../spec/level6.ts";
 import { level7Keys } from "../spec/level7.ts";
 import { hasNameSettings } from "../spec/needs.ts";
@@ -92,9 +92,15 @@ export const workloadRules = [
 
 /**
  * Creates the workload or replaces its spec, and wants it running: a stopped workload is started, and a removed one recovered and started.
- * The same spec for a workload that is wanted running gives no events.
+ * The same spec for a workload that is wanted running gives no events. A clone has the artifacts of its snapshot, and needs no image.
  */
-export function declareWorkload(world: World, id: string, given: WorkloadSpec, context: DecideContext): Decision {
+export function declareWorkload(
+  world: World,
+  id: string,
+  given: WorkloadSpec,
+  context: DecideContext,
+  isClone = false,
+): Decision {
   const { actor } = context;
   // A tenant's person need not name the tenant. A spec that names another one keeps it, and is refused below.
   const tenant = tenantOf(actor);
@@ -112,7 +118,7 @@ export function declareWorkload(world: World, id: string, given: WorkloadSpec, c
   // Only a deployment may declare a part of an application, or take the name of one.
   const refusal =
     claimRefusal(world, actor, id, spec) ??
-    declareRefusal(world, actor, id, spec) ??
+    declareRefusal(world, actor, id, spec, isClone) ??
     hostAccessRefusal(world, undefined, spec.tenant ?? null, [spec.template]);
   if (refusal !== null) return refusal;
 
@@ -294,13 +300,15 @@ function validateWorkload(
       `workload ${id}: a tenant's workload cannot have ${limitKey}`,
       "leave it out, and reserve all that it needs",
     );
-  const missingArtifact = beforeUpload ? null : artifactRefusal(world, actor, spec);
+  const missingArtifact = beforeUpload ? null : artifactRefusal(world, actor, id, spec);
   return missingArtifact ?? nicRefusal(world, actor, id, spec) ?? volumesRefusal(world, id, spec);
 }
 
 /** An artifact counts only if it has a tag that the caller may see. To a tenant's person, the artifacts of others are missing. */
-function artifactRefusal(world: World, actor: Identity, { template }: WorkloadSpec): Rejection | null {
-  const missing = artifactsOf(template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
+function artifactRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+  const missing = listNeededArtifacts(world, id, spec).find(
+    ({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0,
+  );
   if (missing === undefined) return null;
   return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
 }

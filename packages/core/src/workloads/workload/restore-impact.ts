@@ -5,7 +5,7 @@ import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { nodeClasses } from "../../metal/objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
-import { artifactsOf } from "../spec/artifacts.ts";
+import { artifactsOfInstances } from "../spec/artifacts.ts";
 import { placements } from "../placement/state.ts";
 import type { Desired } from "./restore.ts";
 import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
@@ -57,9 +57,13 @@ export function neededArtifacts(backup: readonly Planned[], planned: readonly Pl
   const files = new Map<string, string>();
   for (const { noun, id, wanted } of backup)
     if (noun === artifacts.name && isDesiredArtifact(wanted)) files.set(id, wanted.tags[0].file);
-  for (const { noun, wanted } of planned) {
+  // A machine whose volumes had data gets them from their own backups, and the cluster may have released their images.
+  const usedVolumes = new Set(missingVolumes(backup));
+  for (const { noun, id, wanted } of planned) {
     if (noun !== workloads.name || wanted === undefined) continue;
-    for (const { digest, name } of artifactsOf((wanted as Desired).spec.template)) files.set(digest, name);
+    const { spec } = wanted as Desired;
+    for (const { digest, name } of artifactsOfInstances(id, spec, spec.template, (volume) => usedVolumes.has(volume)))
+      files.set(digest, name);
   }
   return files;
 }

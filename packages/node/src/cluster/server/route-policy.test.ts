@@ -75,7 +75,7 @@ describe("role × route", () => {
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
-        "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; privateNetwork: refusals check; " +
+        "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; privateNetwork: refusals check; " +
         "owners: list get remove; images: resolve settings; names: resolve; failureDomains: list; " +
         "overview: get stream search; telemetry: instances traffic; " +
         "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; log: history auction; feeds: events",

@@ -17,7 +17,7 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "../../agent/workloads/artifacts/folder.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
-import { pinObject } from "../pin-object.ts";
+import { orKnownImage, pinObject, readClusterFacts } from "../pin-object.ts";
 import { buildFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
@@ -60,6 +60,7 @@ export class Pinner {
       object,
       (workload) => this.#pinWorkload(workload, file),
       async ({ policy, model }) => (model === undefined ? policy : { ...policy, model: await this.#pinArtifact(model, file) }),
+      (workload) => readClusterFacts(this.#parts.world, this.#parts.actor, workload),
     );
     const flake = kind === "host-deployment" ? (spec as { system: { flake?: string } }).system.flake : undefined;
     if (flake !== undefined && !isFlakeLocked(flake)) throw new InputFault(`the flake of ${name} is not locked`, lockedFlakeHint);
@@ -69,7 +70,10 @@ export class Pinner {
   async #pinWorkload(workload: ParsedWorkload, file: string): Promise<WorkloadSpec> {
     const tenant = tenantOf(this.#parts.actor);
     const pinned = {} as Pinned;
-    for (const source of workload.sources) Object.assign(pinned, { [source.key]: await this.#pinSource(source, file) });
+    for (const source of workload.sources) {
+      const known = source.from === "artifact" ? workload.knownImages?.[source.key] : undefined;
+      Object.assign(pinned, { [source.key]: await orKnownImage(this.#pinSource(source, file), known) });
+    }
     const spec = { ...(tenant !== undefined && { tenant }), ...toSpec(workload.file, pinned) };
     const fault = findCommandFault(spec.template, workload.file.unpack);
     if (fault !== undefined) throw new InputFault(fault.message, fault.hint);

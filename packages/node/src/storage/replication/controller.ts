@@ -51,8 +51,8 @@ const copyMsMax = 6 * 3_600_000;
 
 export const replicationController = (ports: ReplicationPorts): NodeController => ({
   name: "volume-replicas",
-  // Late for `class`, `cluster`, `node`, `node-role`, `node-system`, `operation-target`, `pool`, `secret`, `secret-store`, `vm-network`:
-  // they tell which nodes can take a replica or claim a volume. The search for a node is repeated within `assignMsMax`.
+  // Late for `artifact`, `class`, `cluster`, `node`, `node-role`, `node-system`, `operation-target`, `pool`, `secret`, `secret-store`,
+  // `vm-network`: they tell which nodes can take a replica or claim a volume. The search for a node is repeated within `assignMsMax`.
   // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
   watches: [volumes, volumeJobs, workloads, placements, agents, fences, generations].map(({ name }) => name),
   gapMs: 250,

@@ -8,6 +8,7 @@ import type { StorageStory } from "./testing/storage-stories.ts";
 
 const stories: Record<StorageStory, string> = {
   zvols: "a zvol is cloned, rolled back, restored and grown, stays sparse, and hides its partitions",
+  zvolClones: "linked clones outlive a rollback, their snapshot and their source, and leave nothing behind",
   zfsRoom: "a ZFS pool offers what is not promised, and is reported when snapshots fill it",
   zfsSend: "a dataset is replicated by incremental streams and promoted",
   zvolSend: "so is an encrypted zvol",

@@ -40,7 +40,7 @@ cloud_init = { user_data = ${JSON.stringify(dhcpClient)} }
 network = { name = "lan" }
 restart = { when = "always", delay = "0s" }
 files = [{ path = "/serve", content = ${JSON.stringify(serve)} }]
-volumes = [{ name = "data", path = "/data", size = "64MiB" }]
+volumes = [{ name = "data", path = "/data", size = "64MiB", driver = "folder" }]
 `;
 
 export interface Qemu {

@@ -117,7 +117,7 @@ const volumeKeys = {
     ...key(
       is.oneOf(VolumeDriver),
       '"zfs"',
-      '`"folder"`',
+      '`"folder"`; for a new machine under QEMU, `"qcow2"`',
       "Where it is kept. One that is `shared` or `nfs` moves with its instance, and `drbd` can have synchronous copies.",
     ),
     stored: field("driver", VolumeDriver, { default: "folder" }),

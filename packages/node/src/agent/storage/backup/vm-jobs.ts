@@ -4,7 +4,7 @@ import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { runPath } from "../../workloads/runtime/launcher.ts";
-import type { Task } from "../../workloads/runtime/runtime.ts";
+import type { DiskDriver, Task } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { endLeftHold, pauseTooLong, whileHeld, type Guest } from "../../workloads/runtime/vm/hold.ts";
 import { hasSnapshot, noSnapshot, slow, type Disk } from "../drivers/content.ts";
@@ -24,7 +24,7 @@ export type Step = (meet: () => Promise<void>) => Promise<void>;
 export async function carryOutVmJob(job: Job): Promise<void> {
   const { task, disks = [] } = job.order;
   const name = "name" in task ? (task.name ?? "") : "";
-  if (task.kind === "snapshot") return snapshotMachine(job, disks, name);
+  if (task.kind === "snapshot") return snapshotMachine(job, disks, name).then(() => prepareTemplate(job, disks, name));
   if (task.kind === "remove-snapshot") return deleteSnapshots(job, disks, name);
   for (const disk of disks)
     if (!(await hasSnapshot(await job.on(disk).driver(), disk.volume, name))) throw noSnapshot(disk.volume, name);
@@ -91,6 +91,13 @@ export async function snapshotMachine(job: Job, disks: readonly JobVolume[], nam
   job.outcome.snapshot = { name, consistency: capture.consistency === "stopped" ? "stopped" : "snapshot" };
 }
 
+/** Copies now what the first linked clone would wait for. */
+async function prepareTemplate(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
+  if (job.order.vm?.isTemplate !== true) return;
+  job.say({ step: "preparing the template" });
+  for (const disk of disks) await (await job.on(disk).driver()).prepareBase?.(disk.volume, name, job.on(disk).withRoom);
+}
+
 async function whileStill(job: Job, work: Work): Promise<VmCapture> {
   const task = job.writer();
   const { maxPauseMs } = job.order.policy;
@@ -148,7 +155,12 @@ export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: st
       const driver = await job.on(target).driver();
       if (swap === null && (await driver.has(target.volume)))
         throw new Error(`the node has other data of a volume ${target.volume}; choose another name`);
-      const source = await driver.openSnapshot(disks[at]?.volume ?? "", name, withRoom);
+      const volume = disks[at]?.volume ?? "";
+      if (driver.linkClone !== undefined && (await shouldLink(job, driver, volume))) {
+        await driver.prepareBase?.(volume, name, withRoom);
+        return driver.linkClone(volume, name, target.volume, meet);
+      }
+      const source = await driver.openSnapshot(volume, name, withRoom);
       const fill = async (draft: Disk): Promise<void> => {
         await withRoom((signal) => copyDisk(source, draft, vm?.clone?.keepsTpm === true, signal));
         await source.close();
@@ -168,6 +180,15 @@ export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: st
       if (target.location !== undefined && !isShared(target.driver)) await notes.set("node", node);
     }
   });
+}
+
+/**
+ * A base that has to be copied first pays only for a template, which has many clones. On ZFS only a zvol is linked: deleting the source
+ * renames it, and ZFS would unmount a clone that is a file system for that.
+ */
+async function shouldLink({ order: { vm } }: Job, driver: DiskDriver, volume: string): Promise<boolean> {
+  if (vm?.clone?.isLinked !== true) return false;
+  return driver.prepareBase === undefined ? (await driver.attachReader(volume)).type === "device" : vm.isTemplate === true;
 }
 
 /** A new device reads as zeros, so zeros are not written, and a thin one stays thin. */

@@ -55,6 +55,13 @@ export interface VolumeContent {
   openSnapshot(id: string, name: string, hold?: Hold): Promise<OpenSnapshot>;
   /** Also succeeds for a snapshot that does not exist, or that a crash has left open. */
   deleteSnapshot(id: string, name: string): Promise<void>;
+  /** Makes what `linkClone` needs of the snapshot, unless that is there. Only a driver that has to copy for it has this. */
+  prepareBase?(id: string, name: string, hold: Hold): Promise<void>;
+  /**
+   * Makes the new volume `clone` without a copy: it shares the snapshot's blocks. It exists only once `meet` has resolved. Nothing that happens
+   * to the snapshot or its volume afterwards changes the clone.
+   */
+  linkClone?(id: string, name: string, clone: string, meet: () => Promise<void>): Promise<void>;
   /** Like `replace`, with a snapshot's content. A driver whose copy may fill the pool makes it inside `hold`. */
   rollBack(id: string, name: string, hold?: Hold): Promise<void>;
   /** The most that `rollBack` takes of the pool. Only a driver that cannot make its copy while the instance runs tells it. */

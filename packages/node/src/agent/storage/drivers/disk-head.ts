@@ -1,6 +1,7 @@
 /** The first bytes of a disk's file. A child process reads them: the file may be on a file server. */
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { unlessMissing } from "../../workloads/runtime/host-files.ts";
+import { dirname, join } from "node:path";
 
 /** A raw disk counts as blank if this many bytes at its start are zero. LVM zeroes as much of a new volume. */
 export const headBytes = 4096;
@@ -53,6 +54,20 @@ export function findNamedFile(head: Buffer, backing?: string): "data" | "backing
   if ((incompatibleFeatures & dataFileFeature) !== 0n) return "data";
   const { at, bytes } = backingName;
   return at === 0 || (at + bytes <= headBytes && head.toString("utf8", at, at + bytes) === backing) ? undefined : "backing";
+}
+
+/** The backing file of a linked clone's image, beside that image. It is a hard link that all clones of one template share. */
+export const baseName = "disk.base";
+
+/** For a volume's image. Its base must name no further file, and must be nothing that QEMU could read in another format. */
+export async function refuseChangedImage(image: string): Promise<void> {
+  await refuseChangedHeader(image, baseName);
+  if (parseQcow2Header(await readHead(image)).backingName.at === 0) return;
+  const base = join(dirname(image), baseName);
+  const { isQcow2, version } = parseQcow2Header(await readHead(base));
+  if (!isQcow2 || version !== 3)
+    throw new Error(`${image} is a linked clone, and ${base} is missing or damaged: restore the disk`);
+  await refuseChangedHeader(base);
 }
 
 /** A guest that has taken over its QEMU can write its image's header, and root would open any file of the node that is named there. */

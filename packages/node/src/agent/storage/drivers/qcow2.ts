@@ -3,6 +3,7 @@
  * the protocol of a running QEMU's monitor. Backups and restores see the disk as the raw file disk.raw.
  */
 import { join } from "node:path";
+import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool, ToolError } from "../../workloads/runtime/tool.ts";
@@ -20,7 +21,7 @@ import {
   type Pool,
   type Snapshot,
 } from "./content.ts";
-import { readSnapshotSize, refuseChangedHeader } from "./disk-head.ts";
+import { baseName, readSnapshotSize, refuseChangedImage } from "./disk-head.ts";
 import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
@@ -42,13 +43,15 @@ export const monitorNoteIn = (folder: string): string => join(folder, "monitor")
 export const restoredIn = (folder: string): string => join(folder, "restored.raw");
 /** The folder into which a snapshot is extracted while it is open. */
 const readingIn = (folder: string, name: string): string => join(folder, `read-${name}`);
+/** A snapshot as an image of its own, which is never written again. Its linked clones have hard links to it. */
+const baseIn = (folder: string, name: string): string => join(folder, `base-${checkedName(name)}.qcow2`);
 /** The prefix of snapshot names. Without it, qemu-img would take a numeric name for a snapshot's id. */
 const prefix = "aether-";
 
 const qemuImg = (...words: readonly string[]) => runTool("qemu-img", words, slow);
 
 async function readImageInfo(image: string, format = "qcow2"): Promise<ImageInfo> {
-  if (format === "qcow2") await refuseChangedHeader(image);
+  if (format === "qcow2") await refuseChangedImage(image);
   return JSON.parse(await qemuImg("info", "-U", "-f", format, "--output=json", image)) as ImageInfo;
 }
 
@@ -106,7 +109,34 @@ export class Qcow2Driver implements DiskDriver {
   async deleteSnapshot(id: string, name: string): Promise<void> {
     const folder = await this.#folderOf(id);
     await removeFolder(readingIn(folder, checkedName(name)));
+    await runTool("rm", ["-f", "--", baseIn(folder, name), `${baseIn(folder, name)}.new`], slow);
     if (await hasSnapshot(this, id, name)) await changeSnapshot(folder, "-d", "blockdev-snapshot-delete-internal-sync", name);
+  }
+
+  /** QEMU cannot use a snapshot inside an image as a backing file, so the snapshot is copied out once. */
+  async prepareBase(id: string, name: string, hold: Hold): Promise<void> {
+    const folder = await this.#folderOf(id);
+    const base = baseIn(folder, name);
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    if (await isFile(base)) return;
+    try {
+      await hold((over) => extract(folder, name, `${base}.new`, over, "qcow2"));
+      await runTool("chmod", ["400", "--", `${base}.new`]);
+      await syncPaths([`${base}.new`], slow);
+      await move(`${base}.new`, base);
+    } finally {
+      await runTool("rm", ["-f", "--", `${base}.new`], slow);
+    }
+  }
+
+  /** The file system counts the links to the base, so it stays for as long as any clone does, whatever happens to the source. */
+  async linkClone(id: string, name: string, clone: string, meet: () => Promise<void>): Promise<void> {
+    const base = baseIn(await this.#folderOf(id), name);
+    await this.#folders.replace(clone, 0, "folder", async ({ path }) => {
+      await runTool("ln", ["--", base, join(path, baseName)]);
+      await qemuImg("create", "-f", "qcow2", "-F", "qcow2", "-b", baseName, imageIn(path));
+      await meet();
+    });
   }
 
   /** `qemu-img snapshot -a` is not atomic, so the snapshot is restored like a backup. */
@@ -134,6 +164,9 @@ async function stageRawImage(temporary: string, folder: string, fill: (stage: Di
   await fill({ type: "folder", path: temporary });
   if (!(await isFile(raw))) throw new Error("this is not a machine's disk: it has no file disk.raw");
   await syncPaths([raw], slow);
+  // The backup of a root disk in a folder also holds the firmware's files. The next start takes them from here (firmware.ts).
+  for (const name of temporary === folder ? [] : Object.values(firmwareFiles))
+    if (await isFile(join(temporary, name))) await move(join(temporary, name), join(folder, name));
   await move(raw, restoredIn(folder));
 }
 
@@ -149,7 +182,12 @@ async function finishRestore(folder: string): Promise<void> {
     // An image that has grown since must not keep its old data beyond the end of the new.
     await runTool("truncate", ["--size", `>${(await readImageInfo(image))["virtual-size"]}`, "--", raw]);
     await convert(image, "-n");
-  } else await convert(`${image}.new`).then(() => move(`${image}.new`, image));
+  } else {
+    await convert(`${image}.new`);
+    await move(`${image}.new`, image);
+    // The new image of a linked clone has all its data itself.
+    await runTool("rm", ["-f", "--", join(folder, baseName)], slow);
+  }
   await runTool("rm", ["--", raw]);
   await syncPaths([folder]);
 }
@@ -170,7 +208,7 @@ export const snapshotOptions = (folder: string, name: string): readonly string[]
 /** Writes the present disk of a stopped machine to a sparse raw file, which gets its name when it is complete. */
 export async function exportImage(folder: string, raw: string): Promise<void> {
   await finishRestore(folder);
-  await refuseChangedHeader(imageIn(folder));
+  await refuseChangedImage(imageIn(folder));
   await qemuImg("convert", "-t", "writeback", "-f", "qcow2", "-O", "raw", imageIn(folder), `${raw}.new`);
   await move(`${raw}.new`, raw);
 }
@@ -195,8 +233,8 @@ export async function importImage(folder: string, raw: string): Promise<void> {
   await qemuImg("compare", "-f", "raw", "-F", "qcow2", raw, image);
 }
 
-async function extract(folder: string, name: string, raw: string, signal?: AbortSignal): Promise<void> {
-  const words = ["convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", "raw", imageIn(folder), raw];
+async function extract(folder: string, name: string, to: string, signal?: AbortSignal, format = "raw"): Promise<void> {
+  const words = ["convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", format, imageIn(folder), to];
   await runTool("qemu-img", words, { ...slow, ...(signal && { signal }) });
 }
 

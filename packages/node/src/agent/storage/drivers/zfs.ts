@@ -1,4 +1,5 @@
 /** Volumes as children of the dataset that AETHER_ZFS names: file systems with a quota, or sparse zvols for machines. */
+import { randomUUID } from "node:crypto";
 import { realpath } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
@@ -26,6 +27,11 @@ export const property = (name: string, dataset: string) => zfs("get", "-H", "-p"
 
 /** The node must not see a guest's partitions: its LVM would activate the guest's volume groups, and hold the zvol for good. */
 export const hidePartitions = ["-o", "volmode=dev"] as const;
+
+/** Begins the name of a deleted volume that stays because it has linked clones. No volume's id begins so. */
+const retiredPrefix = "_base:";
+/** How zfs-destroy(8) refuses a snapshot or a dataset that has clones. */
+const hasClones = /has dependent clones/;
 
 export class ZfsDriver implements DiskDriver {
   readonly #parent: string;
@@ -64,7 +70,7 @@ export class ZfsDriver implements DiskDriver {
 
   /**
    * Destroys the volume with its snapshots and roles. Data that a former primary has set aside stays, because it may hold writes that no
-   * copy has. ZFS refuses while a snapshot has a clone of an operator's.
+   * copy has. A snapshot that has clones stays until they are gone.
    */
   async delete(id: string): Promise<void> {
     const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
@@ -120,7 +126,19 @@ export class ZfsDriver implements DiskDriver {
 
   async deleteSnapshot(id: string, name: string): Promise<void> {
     await this.destroy(this.datasetOf(id, `read-${checkedName(name)}`));
-    if (await hasSnapshot(this, id, name)) await whenIdle("destroy", `${this.datasetOf(id)}@${name}`);
+    if (!(await hasSnapshot(this, id, name))) return;
+    const snapshot = `${this.datasetOf(id)}@${name}`;
+    if ((await whenIdle("destroy", snapshot).catch(tolerate(hasClones))) !== null) return;
+    // ZFS destroys it with its last clone. Its name has an underscore until then, so it is not listed.
+    await zfs("destroy", "-d", snapshot);
+    await whenIdle("rename", snapshot, `${this.datasetOf(id)}@base_${randomUUID()}`);
+  }
+
+  async linkClone(id: string, name: string, clone: string, meet: () => Promise<void>): Promise<void> {
+    const options = (await readDiskType(this.datasetOf(id))) === "device" ? await this.#hidePartitions() : [];
+    await meet();
+    if (!(await this.#exists(this.datasetOf(clone))))
+      await zfs("clone", ...options, `${this.datasetOf(id)}@${checkedName(name)}`, this.datasetOf(clone));
   }
 
   /**
@@ -179,7 +197,20 @@ export class ZfsDriver implements DiskDriver {
   }
 
   async destroy(dataset: string): Promise<void> {
-    if (await this.#exists(dataset)) await whenIdle("destroy", "-r", dataset);
+    if (!(await this.#exists(dataset))) return;
+    if ((await whenIdle("destroy", "-r", dataset).catch(tolerate(hasClones))) === null)
+      await rename(dataset, `${this.#parent}/${retiredPrefix}${randomUUID()}`);
+    await this.#shrinkRetired();
+  }
+
+  /** A retired dataset keeps only the snapshots that have clones, and goes with the last of those. It may itself be another's last clone. */
+  async #shrinkRetired(): Promise<void> {
+    for (const dataset of (await this.datasets()).filter((name) => name.startsWith(`${this.#parent}/${retiredPrefix}`))) {
+      for (const { name } of await this.snapshotsOf(dataset)) await zfs("destroy", "-d", `${dataset}@${name}`);
+      const newest = (await this.snapshotsOf(dataset)).at(-1);
+      if (newest === undefined) return this.destroy(dataset);
+      await whenIdle("rollback", "-r", `${dataset}@${newest.name}`);
+    }
   }
 
   /** The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check. */

@@ -159,7 +159,11 @@ export class Site {
       }
     }
     const content = await this.content();
-    if (this.#role === "source") return this.#read(content, "all", 0, signal).finally(() => this.#conversion.dropRaw());
+    if (this.#role === "source") {
+      const digest = await this.#read(content, "all", 0, signal);
+      await this.#conversion.dropRaw();
+      return digest;
+    }
     // A disk has no times to trust, so its seal has read every byte.
     if (content.shape === "tree") await this.#read(content, "unchanged", 0, signal);
     return null;

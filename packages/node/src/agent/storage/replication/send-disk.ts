@@ -7,7 +7,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { constants, open, rm, type FileHandle } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import {
@@ -35,6 +35,7 @@ import type { Source } from "./mirror.ts";
 import { pass } from "./pass.ts";
 import type { Records } from "./records.ts";
 import { SegmentSender } from "./segments.ts";
+import { baseName } from "../drivers/disk-head.ts";
 import { inventory } from "./send.ts";
 import { hasRoom } from "./store.ts";
 
@@ -144,9 +145,12 @@ class DiskCopy {
       if (writer() !== undefined) throw new Error("the machine has started while its disk was read; the copy is tried again");
     };
     await withFile(this.#disk.file, async (file) => {
-      const isRaw = this.#disk.format === "raw";
-      this.#beginWith(isRaw ? await sizeOf(file, this.#disk.file) : (await readQcow2Header(file)).sizeBytes);
-      await this.#send((isRaw ? readRaw : readQcow2)(file, this.#sizeBytes), refuseWriter);
+      const header = this.#disk.format === "raw" ? undefined : await readQcow2Header(file, true);
+      this.#beginWith(header?.sizeBytes ?? (await sizeOf(file, this.#disk.file)));
+      const send = (base?: FileHandle) =>
+        this.#send(header === undefined ? readRaw(file, this.#sizeBytes) : readQcow2(file, this.#sizeBytes, base), refuseWriter);
+      const isLinked = header !== undefined && header.backingName.at !== 0;
+      await (isLinked ? withFile(join(dirname(this.#disk.file), baseName), send) : send());
     });
     await this.#readOthers();
     await together("moment", { onBegun: async () => refuseWriter() }, copyAtOneMoment);

@@ -13,7 +13,7 @@ import { listTravellingSnapshots, refuseOverfill } from "../../storage/drivers/c
 import { snapshotOptions } from "../../storage/drivers/qcow2.ts";
 import type { VolumeSources } from "../../storage/volumes/volumes.ts";
 import type { DiskDriver, Task } from "../runtime/runtime.ts";
-import { lastWords, runTool, toolEnvironment } from "../runtime/tool.ts";
+import { lastWords, toolEnvironment } from "../runtime/tool.ts";
 import { driveOf } from "../runtime/vm/disks.ts";
 import { staysInPlace } from "../runtime/vm/incoming.ts";
 import { NbdClient } from "./nbd.ts";

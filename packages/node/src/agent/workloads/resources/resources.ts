@@ -4,15 +4,17 @@ import { join } from "node:path";
 import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
-import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artifacts";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { NodeNames } from "../../delivery/dns/node-names.ts";
 import type { PrivatePorts } from "../private-ports/private-ports.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
-import type { Inputs, Task } from "../runtime/runtime.ts";
+import type { Inputs, NodeAssignment, Task } from "../runtime/runtime.ts";
 import type { SecretOutage, WorkPorts } from "../tasks/ports.ts";
+import { artifactsForStart } from "../tasks/view.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
 import { LastLinesReader } from "./last-lines.ts";
@@ -65,8 +67,7 @@ export class Resources {
     if (lack !== null) throw new Error(lack);
     const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));
-    const artifacts: Record<string, string> = {};
-    for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#sources.fetchArtifact(digest, signal);
+    const artifacts = await this.#fetchArtifacts(assignment, signal);
     const volumes = await attachVolumes(this.#sources, assignment);
     await this.#sources.evictSquatters?.(template);
     const host = await this.#sources.address();
@@ -85,6 +86,18 @@ export class Resources {
       ...(isOpen && { isOpen }),
     };
     return withStablePaths(task, this.#sources.view(), this.#sources.earlierPaths?.() ?? []);
+  }
+
+  async #fetchArtifacts(assignment: NodeAssignment, signal: AbortSignal): Promise<Task["artifacts"]> {
+    const artifacts: Record<string, string> = {};
+    const always = artifactsStillNeeded(assignment.template, () => true);
+    for (const { digest, name } of artifactsForStart(this.#sources.view(), assignment))
+      artifacts[digest] = await this.#sources.fetchArtifact(digest, signal).catch((error: unknown) => {
+        if (signal.aborted || always.some((each) => each.digest === digest)) throw error;
+        const next = `a new volume begins as ${name}: run the workload's file again with that image, or restore the volume`;
+        throw new Error(`${errorText(error)}; ${next}`, { cause: error });
+      });
+    return artifacts;
   }
 
   pathsOf = listVolumePaths;

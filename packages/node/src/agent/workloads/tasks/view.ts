@@ -1,13 +1,14 @@
 /** What a view says of work. */
 import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
+import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artifacts";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { keptImagesInView } from "@aether/core/internal/workloads/pinned-image/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { View } from "../../ports.ts";
+import type { NodeAssignment } from "../runtime/runtime.ts";
 
 /** Ids become the names of folders, so only safe ones are accepted. */
 export const isId = (id: string): boolean => /^[a-z0-9][\w.-]{0,200}$/.test(id);
@@ -39,9 +40,19 @@ export function keptImagesOf(view: View): readonly string[] {
 export const assignmentsOf = (view: View): readonly Assignment[] =>
   [...placementsOf(view).values()].filter((one) => one.wanted !== "ended");
 
+/** Without the image of a volume that has been used, or that a live migration brings. */
+export const artifactsForStart = (view: View, { workload, slot, template, incoming }: NodeAssignment) =>
+  artifactsStillNeeded(
+    template,
+    (entry) => incoming !== undefined || volumesInView.get(view, volumeIdOf(workload, slot, entry))?.used === true,
+  );
+
 /** The digests of the artifacts that the view's placements and successors need, and the tasks that are still on the node. */
 export const keptArtifactsOf = (view: View, tasks: readonly Assignment[]): readonly string[] => [
-  ...[...assignmentsOf(view), ...tasks].flatMap(digestsFor),
+  ...[...assignmentsOf(view), ...tasks].flatMap((each) => [
+    ...artifactsForStart(view, each).map(({ digest }) => digest),
+    ...(each.preload?.artifacts ?? []),
+  ]),
   ...[...loadOrdersOf(view).values()].flatMap(({ artifacts }) => artifacts),
 ];
 

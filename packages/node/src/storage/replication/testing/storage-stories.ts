@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { attachVolumes, deleteVolume } from "../../../agent/storage/volumes/volumes.ts";
 import { LvmDriver } from "../../../agent/storage/drivers/lvm.ts";
 import { NfsDriver } from "../../../agent/storage/drivers/nfs.ts";
+import { keepsLinkedClones } from "../../../agent/storage/drivers/testing/clone-story.ts";
 import { keepsSnapshots } from "../../../agent/storage/drivers/testing/content-story.ts";
 import { ZfsDriver } from "../../../agent/storage/drivers/zfs.ts";
 import { Runtimes } from "../../../agent/workloads/runtime/list.ts";
@@ -92,6 +93,7 @@ const stories = {
   nfs,
   zfs,
   zvols: keepsZvols,
+  zvolClones: () => keepsLinkedClones(new ZfsDriver("tank"), "device"),
   zfsSend: () => sendsZfsStreams("folder"),
   zvolSend: () => sendsZfsStreams("device"),
   lvm,

@@ -4,7 +4,14 @@ import { dirname, join } from "node:path";
 import { pluggedDrive } from "@aether/core/internal/workloads/placement/machine-record";
 import { firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { isPlugged } from "@aether/core/internal/workloads/spec/storage";
-import { findNamedFile, headBytes, parseQcow2Header, readHead, refuseChangedHeader } from "../../../storage/drivers/disk-head.ts";
+import {
+  findNamedFile,
+  headBytes,
+  parseQcow2Header,
+  readHead,
+  refuseChangedHeader,
+  refuseChangedImage,
+} from "../../../storage/drivers/disk-head.ts";
 import { isFile, move } from "../../../storage/drivers/folder-content.ts";
 import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../storage/drivers/qcow2.ts";
 import type { Disk, Task } from "../runtime.ts";
@@ -70,6 +77,7 @@ export function rootDisk(task: Task): DiskFile | null {
 }
 
 export async function prepareDisks(task: Task, signal: AbortSignal): Promise<void> {
+  for (const disk of listVolumes(task)) await refuseRawBeside(disk);
   await prepareRoot(task, signal);
   for (const disk of dataDisks(task)) {
     if (disk.path !== "") await prepareMounted(disk, signal);
@@ -78,13 +86,13 @@ export async function prepareDisks(task: Task, signal: AbortSignal): Promise<voi
   for (const disk of listVolumes(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
 }
 
-/** Before each start. Only the task's own root disk has a backing file, which is its image. */
+/** Before each start. The backing file of the task's own root disk is its image, and that of a linked clone its base. */
 export async function refuseChangedDisks(task: Task): Promise<void> {
   const { image } = task.template;
   const root = rootDisk(task);
   if (rootVolume(task) === undefined && root?.format === "qcow2")
     await refuseChangedHeader(root.file, image !== undefined && "digest" in image ? task.artifacts[image.digest] : undefined);
-  for (const disk of listVolumes(task)) if (disk.format === "qcow2") await refuseChangedHeader(disk.file);
+  for (const disk of listVolumes(task)) if (disk.format === "qcow2") await refuseChangedImage(disk.file);
 }
 
 /** It may have come since the task was prepared. */
@@ -100,6 +108,12 @@ export async function noteMonitor(task: Task, runFolder: string): Promise<void> 
     const note: MonitorNote = { runFolder, device: driveOf(task, name) };
     await writeFile(monitorNoteIn(dirname(file)), JSON.stringify(note));
   }
+}
+
+/** A file without a driver meant `folder` before 0.7.0. A cluster that was made anew does not know that the node still has such a disk. */
+async function refuseRawBeside({ name, file, format: type }: Volume): Promise<void> {
+  if (type !== "qcow2" || (await isFile(file)) || !(await isFile(join(dirname(file), "disk.raw")))) return;
+  throw new Error(`the volume ${name} is new, but the node has a raw disk of that name: to use it, write driver = "folder"`);
 }
 
 async function prepareMounted(disk: Volume, signal: AbortSignal): Promise<void> {

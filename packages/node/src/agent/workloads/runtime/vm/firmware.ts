@@ -77,6 +77,7 @@ export const variablesFile = (task: Task): string =>
 
 /** Makes the variables at the first start. Later ones get a build with the same size of flash, which alone can read them. */
 export async function prepareUefi(task: Task): Promise<Uefi | undefined> {
+  await adoptRestoredState(task);
   if (task.template.vm?.firmware !== "uefi") return undefined;
   const isSecure = task.template.vm.secureBoot === true;
   const file = variablesFile(task);
@@ -92,6 +93,15 @@ export async function prepareUefi(task: Task): Promise<Uefi | undefined> {
   throw new Error(
     `no UEFI firmware of this node reads variables of ${bytes} bytes; install the build that made them, or delete ${file}`,
   );
+}
+
+/** The backup of a root disk in a folder holds the state. Restored into a qcow2 volume, it leaves the files beside the image. */
+async function adoptRestoredState(task: Task): Promise<void> {
+  const root = task.template.volumes.find(({ path }) => path === "/");
+  const folder = task.volumes[root?.name ?? ""]?.path;
+  if (root?.driver !== "qcow2" || folder === undefined || stateVolume(task)?.path !== firmwarePath) return;
+  for (const name of Object.values(firmwareFiles))
+    if (await isFile(join(folder, name))) await move(join(folder, name), join(stateFolder(task), name));
 }
 
 const tpmKeyFile = "tpm-key";

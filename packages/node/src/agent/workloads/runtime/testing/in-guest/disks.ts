@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { LvmDriver } from "../../../../storage/drivers/lvm.ts";
+import { keepsLinkedClones } from "../../../../storage/drivers/testing/clone-story.ts";
 import { ZfsDriver } from "../../../../storage/drivers/zfs.ts";
 import type { DiskDriver } from "../../runtime.ts";
 import { MiB, sh, untilMatch } from "./stage.ts";
@@ -48,4 +49,5 @@ export async function zfs(): Promise<void> {
   await assert.rejects(new ZfsDriver("tank").delete(id));
   sh("zpool create tank /tmp/zfs");
   await keepsFolder(new ZfsDriver("tank"), `zfs snapshot tank/${id}@old; zfs unmount tank/${id}`);
+  await keepsLinkedClones(new ZfsDriver("tank"), "folder");
 }

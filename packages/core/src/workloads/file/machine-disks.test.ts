@@ -1,0 +1,55 @@
+import { describe, expect, it } from "vitest";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { fitToCluster } from "./machine-disks.ts";
+import { parseWorkloadFile, type ParsedWorkload } from "./parse.ts";
+import { toSpec } from "./to-spec.ts";
+
+const image = { digest: `sha256:${"ab".repeat(32)}`, name: "pc.qcow2" };
+const root = '{ name = "root", path = "/", size = "1GiB" }';
+const data = '{ name = "data", size = "1GiB" }';
+
+function parse(volumes: string, more = "", source = "./pc.qcow2"): ParsedWorkload {
+  const text = `kind = "vm"\nimage = "${source}"\nvolumes = [${volumes}]\n${more}`;
+  const parsed = parseWorkloadFile(text, { env: {}, isFile: () => false, mayLackImages: true, readText: () => "" }, "pc");
+  if ("errors" in parsed) throw new Error(parsed.errors[0]?.message);
+  return parsed.ok;
+}
+const fit = (parsed: ParsedWorkload, existing?: WorkloadSpec, featureLevel = 7) =>
+  toSpec(fitToCluster(parsed, { featureLevel, existing }).file, { image });
+const driversOf = ({ template }: WorkloadSpec) => template.volumes.map(({ driver }) => driver);
+
+describe("a machine's disks without a driver", () => {
+  it("get qcow2 in a new machine, and keep it when the file is applied again", () => {
+    const parsed = parse(root, 'firmware = "uefi"');
+    const spec = fit(parsed);
+    expect(driversOf(spec)).toEqual(["qcow2", "folder"]);
+    expect(fit(parsed, spec)).toEqual(spec);
+    expect(driversOf(fit(parse(`${root}, ${data}`, 'firmware = "uefi"'), spec))).toEqual(["qcow2", "qcow2", "folder"]);
+  });
+
+  it("stay as they are in a machine of 0.6.0, and below feature level 7", () => {
+    const released = toSpec(parse(root).file, { image });
+    expect([fit(parse(root), released), fit(parse(root), undefined, 6)]).toEqual([released, released]);
+    expect(driversOf(fit(parse(`${root}, ${data}`), released))).toEqual(["folder", "folder"]);
+  });
+
+  it("stay raw where the file says so, names a place, or could not use qcow2", () => {
+    const located = data.replace(" }", ', location = "/mnt/ssd" }');
+    expect(driversOf(fit(parse(`${root.replace(" }", ', driver = "folder" }')}, ${located}`)))).toEqual(["folder", "folder"]);
+    const firecracker = parse(root, 'engine = "firecracker"\nkernel = "linux"');
+    for (const existing of [undefined, fit(firecracker)]) expect(driversOf(fit(firecracker, existing))).toEqual(["folder"]);
+  });
+});
+
+describe("an image that is gone", () => {
+  const existing = fit(parse(root));
+  const knownFor = (source: string) => fitToCluster(parse(root, "", source), { featureLevel: 7, existing }).knownImages;
+
+  it("is the machine's own, if the file names it by its name or its digest", () => {
+    expect(["../old/pc.qcow2", image.digest, "./other.qcow2"].map(knownFor)).toEqual([{ image }, { image }, {}]);
+  });
+
+  it("is a fault for a root disk that is no volume", () => {
+    expect(() => parse(data)).toThrow("there is no file ./pc.qcow2");
+  });
+});
