@@ -73,15 +73,7 @@ export async function pinnedSpec(
         await checkImage(text, () => readRegistrySettings(reference, shell));
       return { reference };
     }
-    return resolveArtifact(connection, text).catch((error: unknown) => {
-      if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
-      if (knownImages[key] !== undefined) return knownImages[key];
-      const other =
-        inferKind(file) === "container" && key === "image"
-          ? `for Docker Hub's image, write docker.io/library/${text}`
-          : "no file has that name either";
-      throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
-    });
+    return pinStored(connection, file, { key, from, text }, knownImages[key]);
   };
   const pinned: Pinned = {};
   // Builds and uploads take longest, so a wrong name is found before them.
@@ -101,6 +93,18 @@ export async function pinnedSpec(
   await remembered(level7Keys(spec), () => requireFeatureLevel(connection.api, 7, ...level7Keys(spec)));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
+
+/** `known` stands in for a machine's image that the cluster has released. */
+const pinStored = (connection: Connection, file: ParsedWorkload["file"], { key, text }: Source, known: Pinned["image"]) =>
+  resolveArtifact(connection, text).catch((error: unknown) => {
+    if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+    if (known !== undefined) return known;
+    const other =
+      inferKind(file) === "container" && key === "image"
+        ? `for Docker Hub's image, write docker.io/library/${text}`
+        : "no file has that name either";
+    throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
+  });
 
 export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
   const existing = await readWorkload(api, workload).catch((error: unknown) => {

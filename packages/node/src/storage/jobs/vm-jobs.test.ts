@@ -1,4 +1,6 @@
 /** Snapshots, reverts and clones of machines: the real rules and controllers, with nodes that report what the test says. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { showSnapshot } from "@aether/core/internal/storage/vm-snapshot/routes";
 import { vmSnapshots } from "@aether/core/internal/storage/vm-snapshot/state";
 import { showJob } from "@aether/core/internal/storage/backup/show";
@@ -174,6 +176,23 @@ describe("a clone", () => {
     expect(m.world.get(volumes, "copy.0.root")?.row).toMatchObject({ used: true, driver: "qcow2" });
     expect([templateOf(m, "copy").ports, templateOf(m, "copy").vm]).toEqual([[{ name: "ssh", protocol: "tcp", to: 2222 }], qemu]);
     expect(refusal(m, "CloneVm", "pc.0.one", { workload: "copy" })).toContain("is taken");
+  });
+
+  it("of a template is linked unless it is to be full, and needs no image", async () => {
+    const m = await running();
+    if (featureLevelOf(m.world) < 7) m.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(m.world), level: 7 })]);
+    m.reportAgent("a1", { level: 7 });
+    await m.order("TakeVmSnapshot", "pc.0.one", { isTemplate: true });
+    await report(m, { outcome: taken });
+    expect(m.world.get(vmSnapshots, "pc.0.one")?.row.isTemplate).toBe(true);
+    await m.order("DeleteArtifact", imageUploaded.id);
+    await m.order("CloneVm", "pc.0.one", { workload: "copy" });
+    expect(lastJob(m).row.vm).toMatchObject({ isTemplate: true, clone: { isLinked: true } });
+    await report(m, { staged: true });
+    await report(m, { outcome: {} });
+    expect(m.where("copy")).toEqual(["a1 running"]);
+    await m.order("CloneVm", "pc.0.one", { workload: "full", full: true });
+    expect(lastJob(m).row.vm?.clone).not.toHaveProperty("isLinked");
   });
 
   it("has a copy of a standalone volume that its source's file names", async () => {

@@ -5,6 +5,8 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import type { Job } from "../backup/job.ts";
+import { carryOutVmJob } from "../backup/vm-jobs.ts";
 import { readQcow2 } from "../replication/disk-chunks.ts";
 import { chunkBytes } from "../replication/listing.ts";
 import { refuseChangedImage } from "./disk-head.ts";
@@ -50,6 +52,32 @@ describe.skipIf(spawnSync("qemu-img", ["--version"]).status !== 0)(
       expect(readdirSync(folderOf("base"))).toEqual(["disk.qcow2"]);
       for (const id of ["base", "two"]) await driver.delete(id);
       expect(read("one").equals(gold)).toBe(true);
+    });
+
+    it("is what a clone's job makes of a template, and of no other snapshot", async () => {
+      const { driver, folderOf, read, gold } = await makeClones();
+      const access = {
+        driver: () => Promise.resolve(driver),
+        notes: () => Promise.resolve({ set: () => Promise.resolve() }),
+        withRoom: (work: (signal: AbortSignal) => Promise<void>) => work(new AbortController().signal),
+      };
+      for (const [clone, isTemplate] of [
+        ["linked", true],
+        ["full", undefined],
+      ] as const) {
+        const vm = { isTemplate, clone: { disks: [clone], isLinked: true } };
+        const order = { task: { kind: "clone", name: "gold" }, disks: [{ volume: "base", driver: "qcow2" }], swap: null, vm };
+        await carryOutVmJob({
+          order,
+          on: () => access,
+          say: () => undefined,
+          awaitSwap: () => Promise.resolve(),
+        } as unknown as Job);
+        expect([read(clone).equals(gold), readdirSync(folderOf(clone)).includes("disk.base")]).toEqual([
+          true,
+          clone === "linked",
+        ]);
+      }
     });
 
     it("does not exist if its job fails before the commit", async () => {

@@ -57,8 +57,12 @@ const readInImage = async (driver: DiskDriver, id: string, name: string, read: R
   read(snapshotOptions((await driver.attachReader(id)).path, name));
 
 async function readOpened(driver: DiskDriver, id: string, name: string, read: Read): Promise<void> {
-  const { type, path, close } = await driver.openSnapshot(id, name);
-  await read(["--format=raw", type === "device" ? path : join(path, "disk.raw")]).finally(close);
+  const snapshot = await driver.openSnapshot(id, name);
+  try {
+    await read(["--format=raw", snapshot.type === "device" ? snapshot.path : join(snapshot.path, "disk.raw")]);
+  } finally {
+    await snapshot.close();
+  }
 }
 
 /** qemu-nbd(8) sends no bytes for a hole, and ends when its one client has gone. */

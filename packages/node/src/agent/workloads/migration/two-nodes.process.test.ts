@@ -172,8 +172,8 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
     const volumes = ["folder", "qcow2"] as const;
     const driverOf = (driver: "folder" | "qcow2") => loadDriver(nodes.home.dataDir, { driver });
     async function readSnapshot(driver: "folder" | "qcow2"): Promise<string> {
-      const { path, close } = await (await driverOf(driver)).openSnapshot(`web.0.${driver}`, "before");
-      return hashFile(join(path, "disk.raw")).finally(close);
+      const { path } = await (await driverOf(driver)).openSnapshot(`web.0.${driver}`, "before");
+      return hashFile(join(path, "disk.raw"));
     }
     for (const driver of volumes) await (await driverOf(driver)).takeSnapshot(`web.0.${driver}`, "before");
     const before = await Promise.all(volumes.map(readSnapshot));

@@ -25,7 +25,7 @@ import { endFrozenDisks, FrozenDisks, type DiskExport } from "../../../workloads
 import { endLeftHold, whileHeld } from "../../../workloads/runtime/vm/hold.ts";
 import { escaped } from "../../../workloads/runtime/vm/qemu-devices.ts";
 import { noData, type Disk } from "../../drivers/content.ts";
-import { refuseChangedHeader } from "../../drivers/disk-head.ts";
+import { refuseChangedImage } from "../../drivers/disk-head.ts";
 import { isFile } from "../../drivers/folder-content.ts";
 import { imageIn } from "../../drivers/qcow2.ts";
 import { backupSnapshot } from "../backup.ts";
@@ -168,7 +168,7 @@ async function exportAtRest(
     return void exports.set(name, await serveImage(file, "raw", { socket, name, bitmap: undefined }, cleanups));
   }
   const image = imageIn(disk.path);
-  await refuseChangedHeader(image);
+  await refuseChangedImage(image);
   const bitmap = await advanceStoredBitmaps(image, name, setting.span);
   exports.set(name, await serveImage(image, "qcow2", { socket, name, bitmap }, cleanups));
 }

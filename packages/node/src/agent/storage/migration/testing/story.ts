@@ -44,8 +44,10 @@ export class PlayedMove {
 
   /** What the script prints of the snapshot's folder, or of a machine's disk in it. */
   async listSnapshot(role: MoveRole, name: string, script: string): Promise<string> {
-    const { type, path, close } = await (await this.#driverOf(role)).openSnapshot(this.#volume.id, name);
-    return Promise.resolve(sh(script, this.#volume.isMachine && type === "folder" ? `${path}/disk.raw` : path)).finally(close);
+    const snapshot = await (await this.#driverOf(role)).openSnapshot(this.#volume.id, name);
+    const listed = sh(script, this.#volume.isMachine && snapshot.type === "folder" ? `${snapshot.path}/disk.raw` : snapshot.path);
+    await snapshot.close();
+    return listed;
   }
 
   /** Starts the target. Call it again for a new agent. */
