@@ -1,6 +1,8 @@
 /** The backup and the restore of a whole application, with the real controllers, and nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
+import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
 import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
@@ -225,6 +227,17 @@ describe("the restore of an application", () => {
     else await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
     await site.pass(3_000);
     expect(site.running()).toBe(all);
+  });
+
+  it("starts no instance after a recovery, which may have lost the order to swap", async () => {
+    const site = await deployed();
+    await site.order("RestoreApplication", "shop", { backup: await site.backUp() });
+    const { clusterId = "" } = currentGeneration(site.world) ?? {};
+    site.apply([GenerationBegun.of(generationId, { generation: 2, clusterId })]);
+    site.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
+    await site.pass();
+    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    expect([site.open("restore"), site.why("db")?.join()]).toEqual([[], expect.stringContaining("may be restored")]);
   });
 
   it("leads from another number of instances to the backup's, step by step", async () => {

@@ -34,7 +34,7 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
 }
 
 /** Each rule keeps the last set of so many periods that have one. `sets` are oldest first. */
-function applyRules(sets: readonly KnownSet[], rules: Rules): readonly KnownSet[] {
+export function applyRules(sets: readonly KnownSet[], rules: Rules): readonly KnownSet[] {
   return Object.entries(periodOf).flatMap(([rule, period]) => {
     const count = rules[rule as keyof Rules];
     const lastOfEachPeriod = [...new Map(sets.map((set) => [period(set), set])).values()];
