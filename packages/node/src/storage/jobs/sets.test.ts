@@ -232,7 +232,7 @@ describe("the restore of an application", () => {
   it("starts no instance after a recovery, which may have lost the order to swap", async () => {
     const site = await deployed();
     await site.order("RestoreApplication", "shop", { backup: await site.backUp() });
-    const { clusterId = "" } = currentGeneration(site.world) ?? {};
+    const clusterId = currentGeneration(site.world)?.clusterId ?? "";
     site.apply([GenerationBegun.of(generationId, { generation: 2, clusterId })]);
     site.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
     await site.pass();

@@ -5,6 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const login = ["1", "admin", "change-me-42"].map((value) => `<param><value><string>${value}</string></value></param>`).join("");
 
+interface Item {
+  readonly title: { readonly rendered: string };
+  readonly source_url?: string;
+}
+
 export class BlogWriter {
   /** The titles of the uploads and posts that WordPress has acknowledged, in order. */
   readonly acknowledged: string[] = [];
@@ -33,11 +38,11 @@ export class BlogWriter {
     return [...posts, ...uploads].map(({ title }) => title.rendered);
   }
 
-  async #list(kind: string): Promise<readonly { title: { rendered: string }; source_url?: string }[]> {
-    const items = [];
+  async #list(kind: string): Promise<readonly Item[]> {
+    const items: Item[] = [];
     for (let offset = 0; offset === items.length; offset += 100) {
       const query = `rest_route=/wp/v2/${kind}&_fields=title,source_url&orderby=id&order=asc&per_page=100&offset=${offset}`;
-      items.push(...(JSON.parse(await this.#send(`/?${query}`)) as { title: { rendered: string } }[]));
+      items.push(...(JSON.parse(await this.#send(`/?${query}`)) as Item[]));
     }
     return items;
   }
