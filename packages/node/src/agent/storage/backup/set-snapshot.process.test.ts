@@ -38,6 +38,7 @@ async function startNode(maxPauseMs: number) {
     tasks: () => [{ id: "db.0.1", workload: "db", slot: "0", template: templateOf({ volumes }) } as Task],
     exec: () => Promise.reject(new Error("there are no hooks")),
     logFile: () => undefined,
+    artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },
     fetchSecrets: (paths) => Promise.resolve(paths.map(() => ({ value: btoa("password") }))),
     onChange: () => undefined,
   });
