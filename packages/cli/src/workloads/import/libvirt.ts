@@ -8,7 +8,8 @@ import { attribute, childOf, childrenOf, field, findAll, type Element } from "./
 
 const usual = {
   domain:
-    "name title description metadata genid memory currentmemory vcpu resource os features cpu clock on_poweroff on_reboot on_crash pm devices seclabel",
+    "name title description metadata genid memory currentmemory vcpu resource os features cpu clock " +
+    "on_poweroff on_reboot on_crash pm devices seclabel",
   os: "type loader nvram firmware boot bootmenu",
   features: "acpi apic pae smm vmport",
   cpu: "model vendor",

@@ -10,7 +10,7 @@ import { writingDisk, writes } from "@aether/node/internal/agent/workloads/runti
 import { Operator } from "../../testing/operator.ts";
 
 const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n';
-const patience = { timeout: 120_000, interval: 1_000 };
+const patience = { timeout: 60_000, interval: 1_000 };
 
 describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeout: 400_000 }, () => {
   let lan: Lan;
@@ -54,22 +54,24 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
     mkdirSync(storage);
     execFileSync("mount", ["-t", "tmpfs", "-o", "size=256M,nr_inodes=10000", "none", storage]);
     onTestFinished(() => void execFileSync("umount", ["--lazy", storage]));
+    mkdirSync(join(storage, "aether-volumes"));
     const volume = `volumes = [{ name = "root", path = "/", size = "16MiB", location = "${storage}" }]`;
     await run("full", `kind = "vm"\nimage = "./writer.raw"\nmemory = "32MiB"\nstop = { grace = "1s" }\n${volume}`);
     expect(await aether("workload", "stop", "full")).toContain("warning: the power of full.0 was cut");
     expect(await aether("workload", "history", "full")).toContain("had not shut down within its grace of 1s");
     await aether("workload", "start", "full");
     // The next boot finds holes where it writes, and no room.
-    const emptyAndFill = "fallocate --punch-hole --offset 1MiB --length 15MiB full.0.root/disk.raw; cat /dev/zero >fill || :";
+    const emptyAndFill =
+      "fallocate --punch-hole --offset 1MiB --length 15MiB aether-volumes/full.0.root/disk.raw; cat /dev/zero >fill || :";
     await expect.poll(() => aether("logs", "full"), patience).toMatch(new RegExp(`\\.{${writes}}$`));
     execFileSync("sh", ["-ec", emptyAndFill], { cwd: storage, stdio: "pipe" });
     await operator.run("workload", "restart", "full", "--detach");
     await expect.poll(() => aether("workload", "show", "full"), patience).toMatch(/degraded, 0 of 1.*its volume root is full/s);
-    await expect.poll(async () => (await operator.run("alert", "list")).stdout, patience).toContain("full.0 on");
+    await expect.poll(async () => (await operator.run("alert", "list")).stdout, patience).toContain("vm-paused");
     execFileSync("rm", [join(storage, "fill")]);
     await expect.poll(() => aether("logs", "full"), patience).toMatch(new RegExp(`[^E.]\\.{${writes}}$`));
     expect(await show("full")).toMatchObject({ state: "running", instances: [{ powerCuts: { count: 1 } }] });
-    await aether("workload", "remove", "full", "--purge", "--volumes", "--yes");
+    await aether("workload", "stop", "full");
   });
 
   it("has three NICs, grows its root disk, and migrates while a change waits for its restart", async () => {
@@ -103,7 +105,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
 
     expect(await aether("workload", "restart", "gate")).not.toContain("power");
     expect((await show("gate")).instances).toMatchObject([{ revision: 3 }]);
-    await aether("workload", "remove", "gate", "--detach");
+    await aether("workload", "stop", "gate", "--detach");
   });
 
   it("with two disks and UEFI has all its volumes replicated at one moment", async () => {

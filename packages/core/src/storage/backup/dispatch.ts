@@ -25,7 +25,7 @@ import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { requiredCapabilities } from "../../workloads/spec/required-capabilities.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
-import { specOfVolume } from "../volume/replicas.ts";
+import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
@@ -157,7 +157,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const keptSets = "upkeep" in task && agentLevelOf(world, node) >= 7 ? listKeptSets(world, volume, policy.keep) : [];
-  const definition = vm !== undefined && task.kind === "backup" ? specOfVolume(world, volume) : undefined;
+  const definition = vm !== undefined && task.kind === "backup" ? runningSpecOf(world, volume) : undefined;
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,

@@ -6,7 +6,7 @@ import { agentLevelOf } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
 import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isReader, isShared, slotOf, volumeIdOf } from "../../workloads/spec/storage.ts";
@@ -63,8 +63,8 @@ export function planScheduledBackup(world: World, jobId: string, dueAt: number):
   const volume = parentOf(jobId);
   const workload = world.get(workloads, workloadOfVolume(world, volume));
   if (workload?.row.spec.template.kind !== "vm" || featureLevelOf(world) < vmBackupLevel) return undefined;
-  const { spec } = workload.row;
   const slot = slotOf(volume);
+  const { spec } = asRunning(world, workload, slot).row;
   const disks = listMachineDisks(workload.id, slot, spec).filter(
     (disk) => hasData(world, disk) && spec.backup?.volumes?.includes(disk.name) !== false,
   );

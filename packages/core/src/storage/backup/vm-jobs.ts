@@ -5,6 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
+import { asRunning } from "../../workloads/scheduler/instances.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isReader, isShared, storageOf, volumeIdOf } from "../../workloads/spec/storage.ts";
@@ -142,7 +143,8 @@ export function vmEndEvents(world: World, job: VmJob, outcome: Outcome, hasSucce
 
 /** A snapshot can be made although its job fails, as when the `after` hook does. */
 function takenEvents(world: World, job: VmJob, { snapshot, capture }: Outcome): readonly DomainEvent[] {
-  const template = findSubject(world, job)?.row.spec.template;
+  const subject = findSubject(world, job);
+  const template = subject && asRunning(world, subject, job.vm.instance.slice(subject.id.length + 1)).row.spec.template;
   const takenAt = job.startedAt ?? 0;
   if (snapshot === undefined || capture === undefined) return [];
   const listed = listingEvents(world, job, {

@@ -12,7 +12,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
 import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -80,7 +80,9 @@ function withNewName<C extends Command>(rule: Decide<C>): Decide<C> {
 
 function backUpMachine(subject: Subject): Decision {
   const { world, workload, slot } = subject;
-  const disks = listMachineDisks(workload.id, slot, workload.row.spec).filter((disk) => hasData(world, disk));
+  const disks = listMachineDisks(workload.id, slot, asRunning(world, workload, slot).row.spec).filter((disk) =>
+    hasData(world, disk),
+  );
   if (disks.length === 0)
     return reject("conflict", `${workload.id}.${slot} has no volume with data`, `see: aether workload show ${workload.id}`);
   const task: JobTask = { kind: "backup" };

@@ -18,7 +18,7 @@ import { reject, type Command, type Decide, type DecideContext, type Decision, t
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
 import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { isReader, volumeIdOf } from "../../workloads/spec/storage.ts";
@@ -104,7 +104,7 @@ function takeSnapshot(subject: Subject, { id, isTemplate }: typeof TakeVmSnapsho
   if (world.get(vmSnapshots, id) !== undefined)
     return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
 
-  const { template } = workload.row.spec;
+  const { template } = asRunning(world, workload, slot).row.spec;
   const disks = ownVolumes(workload.id, slot, template);
   const refusal = templateRefusal(workload.id, template, disks) ?? stateRefusal(subject, disks);
   if (refusal !== null) return refusal;
@@ -142,7 +142,9 @@ function templateRefusal(workload: string, template: Template, disks: readonly s
 function stateRefusal({ world, workload, instance }: Subject, disks: readonly string[]): Rejection | null {
   const hint = `see: aether workload show ${workload.id}`;
   const livePlacements = world.by(placements, "instance", instance).filter(({ row }) => row.ended === null);
-  const runsOtherRevision = livePlacements.some(({ row }) => row.revision !== workload.row.revision);
+  const runsOtherRevision = livePlacements.some(
+    ({ row }) => row.revision + (row.deferredRevisions ?? 0) !== workload.row.revision,
+  );
   if (runsOtherRevision) return reject("conflict", `${instance} is being updated`, hint);
 
   // A revert that was cut short may have reverted only some of the disks. It counts as under way until another revert has succeeded.

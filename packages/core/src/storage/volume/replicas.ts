@@ -4,12 +4,12 @@ import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { entryFor } from "../../workloads/spec/storage.ts";
+import { entryFor, slotOf } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { diskSetOf, isLeftBehind, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
+import { asRunning, isReady } from "../../workloads/scheduler/instances.ts";
 import {
   estimateLossMs,
   isResponding,
@@ -28,6 +28,12 @@ const overdueMs = 600_000;
 
 export const specOfVolume = (world: World, id: string): WorkloadSpec | undefined =>
   world.get(workloads, workloadOfVolume(world, id))?.row.spec;
+
+/** With the template that its instance runs, while an update waits for the next restart. */
+export function runningSpecOf(world: World, id: string): WorkloadSpec | undefined {
+  const workload = world.get(workloads, workloadOfVolume(world, id));
+  return workload && asRunning(world, workload, slotOf(id)).row.spec;
+}
 
 /** What its workload's spec says about it. */
 export const entryOfVolume = (world: World, id: string) =>

@@ -136,7 +136,10 @@ export const PlacementDiskReleased = defineEvent({ ...sixth, type: "PlacementDis
 /** Its machine goes on with the disk's copy on this storage. */
 export const PlacementVolumeRebound = defineEvent({ ...sixth, type: "PlacementVolumeRebound", fields: Rebound.fields });
 
-/** Its template is that of the workload's newest revision again, or its node can make it so. So it counts as that revision and run, without a restart. */
+/**
+ * Its template is that of the workload's newest revision again, or its node can make it so. So it counts as that revision and run, without a
+ * restart.
+ */
 export const PlacementCarriedOver = defineEvent({
   type: "PlacementCarriedOver",
   v: 1,

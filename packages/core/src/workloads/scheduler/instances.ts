@@ -6,7 +6,7 @@ import { isActive, isServing, placements, type Placement } from "../placement/st
 import { runsOnce } from "../spec/lease.ts";
 import { slotOf } from "../spec/storage.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import type { WorkloadRow } from "../workload/state.ts";
+import { templateAt, type WorkloadRow } from "../workload/state.ts";
 import { findCandidate, mismatch, placementPresence, whyNoNewWork } from "./eligibility.ts";
 
 export type Workload = Stored<WorkloadRow>;
@@ -58,6 +58,16 @@ export function* unlistedInstances(spec: WorkloadSpec, instances: readonly Insta
 
 export const isReady = (world: World, { row }: Placement): boolean =>
   isActive(row) && isServing(row) && placementPresence(world, row) === "present";
+
+/** The workload with the template that this instance runs, if its update waits for its next restart. Snapshots and backups are of that. */
+export function asRunning(world: World, workload: Workload, slot: string): Workload {
+  const { id, row } = workload;
+  const deferred = world
+    .by(placements, "instance", `${id}.${slot}`)
+    .find((each) => each.row.ended === null && each.row.deferredRevisions !== undefined);
+  const template = deferred && templateAt(row, deferred.row.revision);
+  return template === undefined ? workload : { ...workload, row: { ...row, spec: { ...row.spec, template } } };
+}
 
 /** For readers. A guest that has just migrated runs on, although its new node has not said so yet. */
 export function countsAsReady(world: World, placement: Placement): boolean {

@@ -105,7 +105,10 @@ export function isChangeTakenBack(world: World, workload: Workload, placement: P
   return isSameJson(templateAt(workload.row, placement.row.revision) ?? null, spec.template);
 }
 
-/** Each revision begins one run. Any further run that the placement is behind is a restart that somebody has asked for, except in a job. A placement has the runs of its deferred revisions already. */
+/**
+ * Each revision begins one run. Any further run that the placement is behind is a restart that somebody has asked for, except in a job. A
+ * placement has the runs of its deferred revisions already.
+ */
 export const countOwedRestarts = ({ row: workload }: Workload, { row }: Placement): number =>
   workload.spec.type === "job" ? 0 : workload.run - row.run - (workload.revision - row.revision - (row.deferredRevisions ?? 0));
 

@@ -19,7 +19,10 @@ export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
   return volumes.find(({ path, driver }) => path === "/" && ["zfs", "lvm", "qcow2", "drbd"].includes(driver));
 }
 
-/** The volume that a file's spec gets besides its own, if any. It is replicated with the root volume, except on ZFS, whose copies are of one volume. */
+/**
+ * The volume that a file's spec gets besides its own, if any. It is replicated with the root volume, except on ZFS, whose copies are of one
+ * volume.
+ */
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
   const root = rootWithoutFiles(machine);
   if (root === undefined || root.driver === "drbd" || (root.driver === "zfs" && root.replication !== undefined)) return [];

@@ -48,6 +48,15 @@ async function stage(m: MachineMarket, node = "a1"): Promise<void> {
 }
 
 describe("a machine's backup", () => {
+  it("has the disks and the definition that the machine runs with, while an update waits for its restart", async () => {
+    const m = await running();
+    const { spec } = m.show("pc");
+    const next = { ...spec, template: { ...spec.template, ...more } };
+    await m.order("DeclareWorkload", "pc", { spec: next, atNextRestart: true });
+    await m.order("BackUpVm", "pc.0");
+    expect([openJob(m).row.vm?.disks, openJob(m).row.order?.definition]).toEqual([disks, spec]);
+  });
+
   it("is one job with the definition, is in each disk's catalog, and leaves them with its upkeep", async () => {
     const m = await running();
     await m.order("BackUpVm", "pc.0");

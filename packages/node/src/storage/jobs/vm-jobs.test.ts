@@ -57,6 +57,20 @@ function refusal(m: MachineMarket, type: string, id: string, fields = {}, actor 
 }
 
 describe("a snapshot", () => {
+  it("of a machine whose update waits for its restart has the disks and the template that it runs with", async () => {
+    const m = await running();
+    m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    const { spec } = m.show("pc");
+    const next = {
+      ...spec,
+      template: { ...spec.template, ...more, volumes: [root, data, { ...data, name: "log", path: "/log" }] },
+    };
+    await m.order("DeclareWorkload", "pc", { spec: next, atNextRestart: true });
+    await m.order("TakeVmSnapshot", "pc.0.one");
+    await report(m, { outcome: taken });
+    expect(m.world.get(vmSnapshots, "pc.0.one")?.row).toMatchObject({ disks, template: spec.template });
+  });
+
   it("is one job that holds all disks, and that no older agent sees", async () => {
     const m = await running();
     await m.order("TakeVmSnapshot", "pc.0.one");

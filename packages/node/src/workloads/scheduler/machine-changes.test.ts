@@ -1,5 +1,6 @@
 /** Changes of a machine that runs, its further NICs and its replicated disks, under the real scheduler. */
 import { beforeEach, describe, expect, it } from "vitest";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
@@ -8,6 +9,7 @@ import { nics } from "@aether/core/internal/workloads/network/state";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { successors } from "@aether/core/internal/workloads/successor/state";
+import { MachineMarket } from "./testing/machines.ts";
 import { memory, Market } from "./testing/market.ts";
 
 const root = { name: "root", path: "/", sizeBytes: GiB, driver: "qcow2" } as const;
@@ -97,6 +99,22 @@ describe("a machine that runs", () => {
     m.receipt("a1", "ReportPlacement", placement, { ...state, unenforced: [], isPaused: true });
     expect(m.show("db")).toMatchObject({ state: "degraded", ready: 0 });
   });
+});
+
+it("a machine migrates with the revision that it runs, counts as ready on its arrival, and its change waits on", async () => {
+  const site = new MachineMarket("a1");
+  site.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+  const placement = await site.runMachine("db", {}, machine);
+  site.add("a2").lacks = { "machine-model:EPYC": "it is no EPYC" };
+  const spec = specOf({}, { ...machine, ...memory(2), vm: { ...machine.vm!, cpuModel: "EPYC" } });
+  await site.order("DeclareWorkload", "db", { spec, atNextRestart: true });
+  const shown = new Set<string>();
+  const { onEntry } = site;
+  site.onEntry = () => void (onEntry(), shown.add(`${site.show("db").state} ${site.show("db").ready}`));
+  await site.order("MigrateInstance", "0123abcd", { placement });
+  await site.pass(5_000);
+  expect(site.show("db").instances).toMatchObject([{ node: "a2", revision: 1, isUpdateDeferred: true }]);
+  expect([...shown]).toEqual(["running 1"]);
 });
 
 describe("further NICs", () => {

@@ -8,11 +8,14 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Launcher, runPath } from "../launcher.ts";
-import { dataDirOf, disposeTask, taskOf } from "../testing/task.ts";
+import type { Task } from "../runtime.ts";
+import { assignmentOf, dataDirOf, disposeTask, taskOf } from "../testing/task.ts";
 import { cpuOption } from "./cpu-model.ts";
+import { incomingOptions } from "./incoming.ts";
 import { lackOfMachine, readMachine } from "./machine-record.ts";
 import { listDrives, withMonitor, type Monitor } from "./monitor.ts";
 import { bareOptions, qemu } from "./qemu-command.ts";
+import { furtherNicOptions } from "./qemu-devices.ts";
 import { qemuRuntime } from "./qemu.ts";
 import { boot, exitOf, file, has, logOf } from "./testing/guests.ts";
 import { writingDisk, writes } from "./testing/writing-guest.ts";
@@ -61,6 +64,12 @@ async function start({ disks = 1, driver = "folder", storageSize, ...devices }: 
   return { runtime, task, storage, ask };
 }
 
+/** A QEMU without a guest answers one command of its human monitor. */
+function askBareQemu(options: readonly string[], command: string, wrapper: readonly string[] = []) {
+  const [program, ...words] = [...wrapper, qemu, ...bareOptions, "-accel", "tcg", "-S", "-monitor", "stdio", ...options];
+  return spawnSync(program!, words, { input: `${command}\nquit\n`, encoding: "utf8" });
+}
+
 describe.skipIf(!has(qemu) || !has("qemu-img"))("a machine", { timeout: 150_000 }, () => {
   it.for([
     ["virtio", { driver: "qcow2" }],
@@ -81,7 +90,7 @@ describe.skipIf(!has(qemu) || !has("qemu-img"))("a machine", { timeout: 150_000 
     expect(await runtime.retryFullDisks(task)).toEqual(["its volume disk0"]);
     execFileSync("mount", ["-o", "remount,size=32M", storage]);
     expect(await runtime.retryFullDisks(task)).toEqual([]);
-    await expect.poll(() => /[.E]*$/.exec(logOf(task))?.[0], patience).toBe(".".repeat(writes));
+    await expect.poll(() => /[.E]*$/.exec(logOf(task).trimEnd())?.[0], patience).toBe(".".repeat(writes));
   });
 
   it("that ignores the power button is killed after its grace, and its monitor then says that QEMU has ended", async () => {
@@ -103,7 +112,32 @@ describe.skipIf(!has(qemu) || !has("qemu-img"))("a machine", { timeout: 150_000 
     for (const model of ["x86-64-v2-AES", "Nehalem"]) expect(await lackOf(`machine-model:${model}`)).toBeNull();
     expect(await lackOf("machine-model:Pentium9")).toContain("does not know the CPU model Pentium9");
     // The options for KVM are at least known to this QEMU.
-    const words = [...bareOptions, "-accel", "tcg", "-S", "-monitor", "stdio", "-cpu", cpuOption(task, true)];
-    expect(spawnSync(qemu, words, { input: "quit\n", encoding: "utf8" }).stderr).toBe("");
+    expect(askBareQemu(["-cpu", cpuOption(task, true)], "").stderr).toBe("");
+    const target = await incomingOptions(dataDirOf(task), ["-cpu", cpuOption(task, false)], { ...record, addressBits: 39 });
+    expect(askBareQemu(target, "qom-get /machine/unattached/device[0] phys-bits").stdout).toMatch(/^39\r?$/m);
+  });
+
+  it.skipIf(!canMount)("has its further NICs in the order of the file, beside all SATA controllers", () => {
+    const vm = {
+      engine: "qemu",
+      machine: "q35",
+      balloon: false,
+      nics: [{ network: "a" }, { network: "b", model: "e1000e" }],
+    } as const;
+    const furtherNics = [1, 2].map((number) => ({ network: "a", mac: `02:00:00:00:00:0${number}`, subnet: "" }));
+    const task: Task = {
+      ...assignmentOf({ vm }),
+      id: "a",
+      folder: "/a",
+      host: "",
+      ports: {},
+      artifacts: {},
+      volumes: {},
+      furtherNics,
+    };
+    const sata = ["0x1f.2", "0x1f.5"].flatMap((address) => ["-device", `ich9-ahci,addr=${address}`]);
+    const words = ["-machine", "q35,sata=off", ...sata, ...furtherNicOptions(task, ["tap0", "tap1"])];
+    const { stdout, stderr } = askBareQemu(words, "info network", ["unshare", "--net"]);
+    expect(stderr + stdout).toMatch(/virtio-net-pci,macaddr=02:00:00:00:00:01.*tap0.*e1000e,macaddr=02:00:00:00:00:02.*tap1/s);
   });
 });

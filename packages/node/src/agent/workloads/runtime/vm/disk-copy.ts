@@ -157,7 +157,10 @@ async function awaitJobs(runFolder: string, copies: readonly DiskCopy[]): Promis
   }
 }
 
-/** Ends the copies that are under way, also those of an earlier agent. Call it before other work on a machine's disks, which their jobs would block. */
+/**
+ * Ends the copies that are under way, also those of an earlier agent. Call it before other work on a machine's disks, which their jobs would
+ * block.
+ */
 export async function endDiskCopy(runFolder: string, monitor?: Monitor): Promise<void> {
   const query = ["query-named-block-nodes", { flat: true }] as const;
   const nodes = await (monitor?.ask<readonly BlockNode[]>(...query) ?? ask<readonly BlockNode[]>(runFolder, ...query));

@@ -6,7 +6,7 @@ const program = [
   "be247cb80043b280cd13", // again: write the sectors that the packet names
   "b02e7302b045baf803ee", // print "." or "E" on the first serial port
   "83062c7c4079e5", // add 64 to the packet's sector, and go on while that is below 32,768
-  "faf4ebfd00", // cli; hlt for ever
+  "b00aeefaf4", // print a line end; cli; hlt
   "10004000007c00000070000000000000", // the packet: 64 sectors of memory, to the sector 28,672
 ];
 
