@@ -7,9 +7,9 @@ import { secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { isReader } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
-import { readWorkload } from "../../base/placement/read.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
-import { usage } from "../../base/terminal/failure.ts";
+import { Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -35,7 +35,11 @@ export const run = withVmBackups(async (session) => {
     const isInPlace = source.catalog !== undefined && call.text("as") === undefined;
     return { ...(await (isInPlace ? restoreInPlace(chosen, contents, text) : restoreAsNew(chosen, contents))), what: text };
   });
-  if (!(await awaitJob(session, written.answer.job))) return;
+  const isNew = call.text("as") !== undefined || call.text("repository") !== undefined;
+  const isDone = await awaitJob({ ...session, workload }, written.answer.job).catch(async (error: unknown) => {
+    throw isNew ? await removeIfEmpty(session, workload, written.answer.job, error) : error;
+  });
+  if (!isDone) return;
   const { node, outcome } = await clientOf(api).volumeBackups.job(written.answer.job);
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${outcome.kept.whyNot}\n`);
   for (const volume of outcome.kept?.volumes ?? [])
@@ -46,6 +50,15 @@ export const run = withVmBackups(async (session) => {
   shell.err(`${words}\n`);
   await followStart(connection, workload, written, call, shell);
 });
+
+/** A new workload whose restore has failed before it got a disk is of no use, and its name is needed for the next try. */
+async function removeIfEmpty({ api }: MachineSession, workload: string, job: string, error: unknown): Promise<unknown> {
+  const hasFailed = (await orNull(clientOf(api).volumeBackups.job(job)))?.state === "failed";
+  // The cluster refuses this purge if the workload has a volume.
+  const isRemoved =
+    hasFailed && (await orNull(clientOf(api).workloads.remove(workload, once({ body: { purge: true } })))) !== null;
+  return isRemoved && error instanceof Failure ? new Failure(error.code, error.message, "nothing was changed; try again") : error;
+}
 
 function refuseWrongFlags({ call }: MachineSession): void {
   const name = call.text("as");

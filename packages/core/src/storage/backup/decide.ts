@@ -20,6 +20,7 @@ import { nothing, reject, type DecideContext, type Decision, type Rejection } fr
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { uncheckedLack } from "../../workloads/bid/protocol.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
@@ -86,8 +87,8 @@ function decideCancellation(world: World, { id }: typeof CancelVolumeJob.Type, c
 
   const { row } = job;
   if (row.cancelling || row.state === "cancelled") return nothing;
-  // The person accepts the disks as they are, and the machine may start.
-  if (row.isTorn === true) return { events: [cancellation(id)] };
+  // The person accepts the disks as they are, and the machine may start. A new machine that has none is purged.
+  if (row.isTorn === true) return { events: endJob(world, job, cancellation(id)) };
   if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${row.volume}`);
   // The order to swap is the commit point of a restore.
   if (row.state === "swapping")
@@ -144,7 +145,10 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
   // A job that no node can take stays queued, except for the clone and the restore of a whole machine. While these waited for room they
   // would hold up the machine's backups or its start, so they fail once every node that was asked has answered.
   const failsWithoutNode = job.row.vm !== undefined && replacedBy(job.row).length > 0;
-  if (failsWithoutNode && "why" in event && Object.values(bids).every(isBidAnswer))
+  if (failsWithoutNode && "why" in event && Object.values(bids).every(isFinalAnswer))
     return { events: endJob(world, job, failure(id, String(event["why"]))) };
   return { events: [event] };
 }
+
+/** A busy node may not have checked all needs in time, and is asked again. */
+const isFinalAnswer = (bid: unknown): boolean => isBidAnswer(bid) && !Object.values(bid.lacks).includes(uncheckedLack);

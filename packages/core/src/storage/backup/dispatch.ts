@@ -16,14 +16,13 @@ import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibil
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { migratedEntries } from "../../workloads/scheduler/volume-claims.ts";
-import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { copyTargetsOf, isOfLevel7, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
-import { requiredCapabilities } from "../../workloads/spec/required-capabilities.ts";
+import { needsIn } from "../../workloads/secret/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
@@ -209,8 +208,7 @@ export function buildBidRequest(
     needs: [
       "program:restic",
       ...repositoryNeeds(repository),
-      ...(declared && template ? requiredCapabilities(template, spec?.tenant) : []),
-      ...(declared ? isolationNeeds(world, workload) : []),
+      ...(declared && template ? needsIn(world, { ...spec, template }, workload) : []),
     ],
   };
 }

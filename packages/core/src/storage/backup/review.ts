@@ -415,6 +415,6 @@ export const cancellation = (id: string): JobEnd => VolumeJobEnded.of(id, { stat
 /** The end of a job. For a job on a whole machine its consequences follow, such as the purge of a clone that has failed. */
 export function endJob(world: World, { row }: VolumeJob, end: JobEnd): Events {
   if (!isVmJob(row)) return [end];
-  if (isVmBackupJob(row)) return [end, ...vmRestoreEndEvents(world, row, end.state === "succeeded")];
+  if (isVmBackupJob(row)) return [end, ...vmRestoreEndEvents(world, row, end.state)];
   return [end, ...vmEndEvents(world, row, end.outcome, end.state === "succeeded")];
 }

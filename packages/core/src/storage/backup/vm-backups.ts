@@ -123,18 +123,19 @@ export function vmRestoreCommitEvents(world: World, job: VmJob): Events {
 }
 
 /** They go into the entry that ends the job, whoever ends it. */
-export function vmRestoreEndEvents(world: World, job: VmJob, hasSucceeded: boolean): Events {
+export function vmRestoreEndEvents(world: World, job: VmJob, end: VolumeJobRow["state"]): Events {
   const { instance, isNew } = job.vm;
   if (job.task.kind !== "restore") return [];
   // All disks are of one moment again.
-  if (hasSucceeded)
+  if (end === "succeeded")
     return [
       ...world.by(volumeJobs, "torn", instance).map(({ id }) => VolumeJobForgotten.of(id, {})),
       ...world.by(vmSnapshots, "reverting", instance).map(({ id }) => VmRevertEnded.of(id, {})),
     ];
-  // A new machine without its disks would boot empty. One that has volumes is left to a person.
+  // A new machine without its disks would boot empty. After a failure it stays, with the job that says why and keeps it from starting.
+  // One that has volumes is left to a person.
   const workload = world.get(workloads, parentOf(instance));
-  if (isNew !== true || workload === undefined || workload.row.wanted === "purged") return [];
+  if (isNew !== true || end === "failed" || workload === undefined || workload.row.wanted === "purged") return [];
   const isUntouched = workload.row.created === job.requested.index && world.countBy(volumes, "workload", workload.id) === 0;
   return isUntouched ? [WorkloadPurgeOrdered.of(workload.id, {})] : [];
 }

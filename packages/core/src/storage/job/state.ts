@@ -28,7 +28,10 @@ export interface VolumeJobRow {
   readonly startedAt: number | null;
   readonly endedAt: number | null;
   readonly outcome: Outcome;
-  /** A machine's restore has failed after its commit point, so the disks may be of two moments. The instance gets no placement. Level 7. */
+  /**
+   * A machine's restore has failed, and its disks may be of two moments, or it is new and has none. The instance gets no placement.
+   * Level 7.
+   */
   readonly isTorn?: boolean;
 }
 export type VolumeJob = Stored<VolumeJobRow>;
@@ -166,7 +169,8 @@ export function evolveVolumeJob(
     case "VolumeJobCancelOrdered":
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
     case "VolumeJobEnded": {
-      const torn = isVmBackupJob(row) && { isTorn: row.state === "swapping" && event.state === "failed" };
+      const lacksGoodDisks = row.state === "swapping" || row.vm?.isNew === true;
+      const torn = isVmBackupJob(row) && { isTorn: lacksGoodDisks && event.state === "failed" };
       const ended = { state: event.state, outcome: event.outcome, endedAt: at };
       return { ...row, ...ended, cancelling: false, order: null, report: null, ...torn };
     }

@@ -173,6 +173,8 @@ function explainUnreadyData(world: World, stem: string): string | null {
   if (restore !== undefined)
     return `${restore.row.volume} is being ${restore.row.task.kind === "clone" ? "cloned" : "restored"} by job ${restore.id}`;
   const [torn] = world.by(volumeJobs, "torn", stem);
+  if (torn?.row.vm?.isNew === true)
+    return `its restore has failed: ${torn.row.outcome.fault}. To remove it: aether workload remove ${stem.split(".")[0]} --purge --volumes`;
   if (torn !== undefined) {
     const choices = `To finish: aether workload restore ${stem}; to start it as it is: aether volume job cancel ${torn.id}`;
     return `a restore was cut short, so its disks may be of two moments. ${choices}`;

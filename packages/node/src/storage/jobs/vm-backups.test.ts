@@ -1,10 +1,12 @@
 /** Backups and restores of whole machines: the real rules and controllers, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import type { BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -164,11 +166,24 @@ describe("a restore as a new workload", () => {
     expect(liveOn(m)).toEqual(["a1"]);
   });
 
-  it("leaves no workload if it fails, and its source runs on", async () => {
+  it("asks no node for a file in place of a secret that the cluster has", async () => {
+    const m = cluster();
+    m.must("SetSecret", "token", { sealed: sealedSample("A") });
+    const template = { ...definition.template, environment: { TOKEN: "${secrets:token}" } };
+    await m.order("RestoreVmAs", "pc", { ...request, definition: { ...definition, template } });
+    const [job] = m.world.all(volumeJobs);
+    expect(buildBidRequest(m.world, job!).needs).not.toContain("secret:token");
+  });
+
+  it("says why it has failed, never starts it, and leaves no workload when it is cancelled", async () => {
     const m = await running();
     await m.order("RestoreVmAs", "copy", request);
     await m.pass(2_000);
+    const { id } = openJob(m);
     await answer(m, { outcome: { fault: "the backup is damaged" } });
+    await m.pass(5_000);
+    expect([liveOn(m, "copy"), JSON.stringify(m.show("copy"))]).toEqual([[], expect.stringContaining("the backup is damaged")]);
+    await m.order("CancelVolumeJob", id);
     await m.pass(2_000);
     expect([m.world.get(workloads, "copy"), liveOn(m)]).toEqual([undefined, ["a1"]]);
     expect(refusal(m, "RestoreVmAs", "pc", request)).toContain("is taken");

@@ -67,14 +67,15 @@ export async function advanceStoredBitmaps(image: string, disk: string, { since,
 
 /**
  * Has a live migration carry the bitmaps of backups, and no others: those of a replica belong to this node. QEMU refuses to migrate one that
- * a crash has left. Call it before the mirrors begin, which put nodes of their own on top of the drives.
+ * a crash has left. The target finds a node by the id of its drive, since QEMU names the nodes at random.
+ * Call it before the mirrors begin, which put nodes of their own on top of the drives.
  */
 export async function sendBitmapsAlong(monitor: Monitor): Promise<void> {
-  const mapping = (await listDrives(monitor)).flatMap(({ id, bitmaps }) => {
+  const mapping = (await listDrives(monitor)).flatMap(({ id, node, bitmaps }) => {
     const complete = bitmaps.filter(({ name, inconsistent }) => isBackupBitmap(name) && inconsistent !== true);
     return complete.length === 0
       ? []
-      : { "node-name": id, alias: id, bitmaps: complete.map(({ name }) => ({ name, alias: name })) };
+      : { "node-name": node, alias: id, bitmaps: complete.map(({ name }) => ({ name, alias: name })) };
   });
   await monitor.ask("migrate-set-capabilities", { capabilities: [{ capability: "dirty-bitmaps", state: mapping.length > 0 }] });
   if (mapping.length > 0) await monitor.ask("migrate-set-parameters", { "block-bitmap-mapping": mapping });
