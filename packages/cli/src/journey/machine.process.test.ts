@@ -129,7 +129,7 @@ describe.skipIf(!canRunGuests || !has("swtpm") || !has("restic"))(
       await aether("workload", "migrate", "pc", "--to", (await nodeOf("pc")) === "a1" ? "a2" : "a1");
       await backUp();
       expect(backups[0]?.readBytes).toBeGreaterThan(50 * MiB);
-      expect(backups[1]?.readBytes).toBeLessThan((backups[0]?.readBytes ?? 0) - 20 * MiB);
+      expect(backups[1]?.readBytes).toBeLessThan(0.8 * (backups[0]?.readBytes ?? 0));
       expect(await aether("workload", "backup", "list", "pc")).toMatch(
         new RegExp(`${backups[0]?.id} .* frozen by the guest agent\n${backups[1]?.id} `),
       );

@@ -130,7 +130,7 @@ async function restoreAsNew(chosen: Chosen, { definition: stored, names }: Conte
   for (const { name } of template.volumes.filter((entry) => !isReader(entry) && !names.includes(entry.name)))
     shell.err(`warning: the backup does not have the volume ${name}, which starts empty\n`);
   const secrets = repository === undefined ? [] : secretPathsOf(template, tenant);
-  if (secrets.length > 0) shell.err(`note: no backup has secrets, and it starts only with ${printable(secrets.join(", "))}\n`);
+  if (secrets.length > 0) shell.err(`note: no backup has secrets, and the machine needs ${printable(secrets.join(", "))}\n`);
   return { workload, written };
 }
 
