@@ -78,10 +78,14 @@ describe.skipIf(!has(qemu))("snapshots in a live migration (needs QEMU)", { time
       return near;
     };
     let writes = 0;
-    const writing = setInterval(
-      () => void source.write(`write -P ${4 + (writes++ % 250)} ${20_480 + (writes % 7) * 300}k 4k`),
-      10,
-    );
+    // One at a time: a queue of writes would hold up the migration's own commands on that monitor.
+    let isWriting = false;
+    const writing = setInterval(() => {
+      if (isWriting) return;
+      isWriting = true;
+      const command = `write -P ${4 + (writes++ % 250)} ${20_480 + (writes % 7) * 300}k 4k`;
+      source.write(command).then(() => (isWriting = false), ignore);
+    }, 10);
     onTestFinished(() => clearInterval(writing));
     const hooks = { onProgress: ignore, onChecksum: ignore, onSwitchover: () => clearInterval(writing) };
     const limits = { pauseMs: 100, bytesPerSecond: null };
