@@ -156,7 +156,7 @@ describe("an operation", () => {
     const bench = new PatchBench("n1", "n2", "n3", "a", "z");
     bench.must({ type: "RecordLeader", id: "home", node: "n1", member: 1, term: 2 }, memberOf("n1"));
     const reported = placementSamples[1] as typeof PlacementReported.Type;
-    const { exclusive: _exclusive, ...made } = placementSamples[0]!;
+    const made = placementSamples[0]!;
     for (const node of ["a", "n2"]) {
       const placement = `db-${node}.0.5f3a9c1e`;
       const state = { ...reported.state, phase: "running", roles: ["primary"] } as const;
