@@ -105,12 +105,16 @@ async function readRunning(
   cleanups.push(() => endFrozenDisks(runFolder));
   const frozen = await FrozenDisks.prepare(runFolder, drives, setting.scratch, setting.span);
   const withFirmware = await listFirmware(open.flatMap(({ name }) => ({ name, disk: machine.volumes[name] })));
-  let capture: VmCapture = { consistency: "crash", pauseMs: 0 };
+  const { maxPauseMs } = job.order.policy;
+  const fixMoment = async (): Promise<void> => {
+    await Promise.all([frozen.freeze(), copyFirmware(withFirmware, setting.tree)]);
+  };
+  let capture: VmCapture = { consistency: "crash", why: "max_pause allows no freeze", pauseMs: 0 };
   await betweenHooks(job, async () => {
     job.say({ step: "freezing the disks" });
-    capture = await whileHeld(guestOf(job, machine), job.order.policy.maxPauseMs, async () => {
-      await Promise.all([frozen.freeze(), copyFirmware(withFirmware, setting.tree)]);
-    });
+    // QEMU's transaction alone gives the disks one moment.
+    if (maxPauseMs === 0) await fixMoment();
+    else capture = await whileHeld(guestOf(job, machine), maxPauseMs, fixMoment);
   });
   const exports = new Map(await frozen.export());
   for (const volume of volumes)

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { TrackedDisk } from "../../../workloads/runtime/vm/disk-copy.ts";
 import { FrozenDisks } from "../../../workloads/runtime/vm/frozen-disks.ts";
 import { qemu } from "../../../workloads/runtime/vm/qemu-command.ts";
 import { has } from "../../../workloads/runtime/vm/testing/guests.ts";
@@ -165,6 +166,16 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-nbd"))("a machine's b
     await machine.start();
     await machine.stop("SIGKILL");
     await growImage(machine.fileOf("root"), 2 * sizeBytes);
+  });
+
+  it("holds no guest whose max_pause is 0, and leaves a replica's bitmap alone", async () => {
+    const machine = await runningMachine();
+    const tracked = new TrackedDisk({ runFolder: machine.runFolder, drive: "root" }, MiB);
+    await tracked.track(await tracked.inspect(), "replica");
+    const { backup, capture } = await machine.run({ kind: "backup" }, { policy: { ...defaultBackupPolicy, maxPauseMs: 0 } });
+    expect(capture).toEqual({ consistency: "crash", why: "max_pause allows no freeze", pauseMs: 0 });
+    await expectRestore(machine, backup?.id ?? "");
+    expect([...(await tracked.inspect()).changedBytes.keys()]).toEqual(["replica"]);
   });
 
   it("loses no change by a backup that fails, or whose agent dies", async () => {
