@@ -12,4 +12,5 @@ export const defaultTemplate = "hello";
 export const templates: Readonly<Record<string, Template>> = {
   hello: { about: "a web server" },
   wordpress: { about: "a WordPress site with MariaDB, php-fpm and nginx", tutorial: "docs/start/run-wordpress.md" },
+  etcd: { about: "an etcd of three members", tutorial: "docs/start/run-etcd.md" },
 };

@@ -18,6 +18,8 @@ import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceOf } from "../../workloads/migration/state.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
+import { needsPeerAddress } from "../../workloads/spec/peers.ts";
+import type { Template } from "../../workloads/spec/spec.ts";
 import { findNetworkKey, needsPrivateNetwork } from "../../workloads/spec/private-network.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -94,6 +96,8 @@ function changeRefusal(world: World, now: Keys, wanted: Keys): Rejection | null 
   return reject("conflict", message, "count those first: aether network count");
 }
 
+const isPeerGroup = (template: Template | undefined): boolean => template !== undefined && needsPeerAddress(template);
+
 function offRefusal(world: World): Rejection | null {
   const specs = [...world.all(workloads)].flatMap(({ id, row }) => {
     const key = isRemoved(row.wanted) ? undefined : findNetworkKey(row.spec);
@@ -103,6 +107,14 @@ function offRefusal(world: World): Rejection | null {
     return reject("conflict", `the private network is needed: ${listSome(specs)}`, "take those keys out of the files first");
   const attached = livePlacements(world).filter(({ row }) => (row.report?.state.link ?? "host") !== "host");
   if (attached.length === 0) return null;
+  // A restart would give these an interface again.
+  const group = attached.map(({ row }) => row.workload).find((id) => isPeerGroup(world.get(workloads, id)?.row.spec.template));
+  if (group !== undefined)
+    return reject(
+      "conflict",
+      `the private network is needed: ${group} has [peers]`,
+      "give each of its ports host = NUMBER first",
+    );
   const message = `instances have interfaces in the private network: ${listSome(attached.map(({ id }) => instanceOf(id)))}`;
   return reject("conflict", message, "run aether network count, and then for each: aether workload restart NAME");
 }

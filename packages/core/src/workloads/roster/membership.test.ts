@@ -103,6 +103,12 @@ it("a member that has lost its data leaves and joins, and founds nothing while t
   expect(service.passHook()).toBe("established joiner established");
 });
 
+it("members that a restore gives their data back need no hook, for which there would be no quorum", () => {
+  const service = Service.formed(3, hooks);
+  expect(service.show(empty, empty, down)).toBe("emptied emptied established");
+  expect(service.show(withData, withData, withData)).toBe("established established established");
+});
+
 it.each([hooks, {}])("the group is founded again when its last member has lost its data", (settings) => {
   const service = Service.formed(3, settings);
   expect(service.show(empty, empty, down)).not.toContain("founder");

@@ -82,8 +82,10 @@ function noteFacts(peers: readonly Peer[], { factsOf }: Group): Peer[] {
   // Founders that have never formed their group, as after a wrong flag, have nothing to lose.
   const hasFormed = peers.some(({ membership }) => membership === "established");
   return peers.map((peer) => {
-    if (!isAdmitted(peer)) return peer;
     const { waitsWith, isRunning, isReady } = factsOf(peer.slot);
+    // A restore has brought its data back before it left. It may be needed for the quorum without which no hook can run.
+    if (peer.membership === "emptied" && waitsWith === "data") return { ...peer, membership: "established", hasRun: true };
+    if (!isAdmitted(peer)) return peer;
     if (isReady) return { ...peer, membership: "established", hasRun: true };
     if (waitsWith === "empty" && peer.hasRun && hasFormed) return { ...peer, membership: "emptied", hasRun: false };
     return { ...peer, hasRun: peer.hasRun || isRunning };

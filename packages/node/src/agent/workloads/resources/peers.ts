@@ -7,6 +7,7 @@ import { isLoopback } from "@aether/core/internal/kernel/address";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
+import { listUsedServices } from "@aether/core/internal/workloads/spec/bindings";
 import { tellsOfPeerData } from "@aether/core/internal/workloads/spec/peers";
 import type { Directory } from "../../delivery/dns/directory.ts";
 import type { View } from "../../ports.ts";
@@ -61,7 +62,7 @@ export function withPeers(sources: PeerSources, task: Task, slot: string): Task 
       ? loopbackOf(sources, service, String(number))
       : `${instanceName({ service, slot: String(number) })}.${clusterDomain}`,
   });
-  const used = (task.template.uses ?? []).flatMap((service) => {
+  const used = listUsedServices(task.template).flatMap((service) => {
     const peers = sources.names.directory.rosterOf(service)?.peers.map((peer) => identify(service, peer.slot));
     return peers === undefined ? [] : [[service, peers] as const];
   });
