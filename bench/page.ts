@@ -6,6 +6,7 @@ import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
 import { addressesBlock, namesBlock } from "./names/tables.ts";
 import { networkBlock } from "./network/tables.ts";
+import { postgresBlock } from "./postgres/tables.ts";
 import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import { machinesBlock } from "./machines/tables.ts";
@@ -63,6 +64,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   fencing: fencingBlock,
   names: namesBlock,
   addresses: addressesBlock,
+  postgres: postgresBlock,
   network: networkBlock,
   volumes: volumesBlock,
   vmbackup: machineBackupsBlock,

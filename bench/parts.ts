@@ -26,6 +26,7 @@ import { measureNames } from "./names/measure.ts";
 import { measureNetwork } from "./network/measure.ts";
 import { measureNomad } from "./nomad/measure.ts";
 import { measureCommits, measureReads } from "./points.ts";
+import { measurePostgres } from "./postgres/measure.ts";
 import { measureReplay } from "./replay.ts";
 import { measureRestart } from "./restart.ts";
 import type { PartName, Results } from "./results.ts";
@@ -173,6 +174,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 2,
     scene: null,
     measure: measureFencing,
+  }),
+  part({
+    name: "postgres",
+    about: "the pause in writes when PostgreSQL's primary moves or its node dies (needs root, Patroni, pgBackRest and etcd)",
+    minutes: 5,
+    quickMinutes: 2.5,
+    scene: null,
+    measure: measurePostgres,
   }),
   part({
     name: "names",

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
 import type { DeployData } from "./deploy/tables.ts";
+import type { PostgresData } from "./postgres/tables.ts";
 import type { FencingData } from "./fencing/figures.ts";
 import type { AddressesData, NamesData } from "./names/figures.ts";
 import type { NetworkData } from "./network/figures.ts";
@@ -254,6 +255,7 @@ export interface Results {
   readonly fencing: FencingData;
   readonly names: NamesData;
   readonly addresses: AddressesData;
+  readonly postgres: PostgresData;
   readonly network: NetworkData;
   readonly volumes: VolumesData;
   readonly vmbackup: MachineBackupsData;

@@ -5,20 +5,21 @@ import { awaitEnd, signalProcess, readStartTime } from "@aether/cloud/internal/l
 import { writeRecord } from "@aether/cloud/internal/local/registry";
 import type { Operator } from "./operator.ts";
 
-/** Kills a daemon of a local cluster, and starts the same command with more variables. */
+/** Kills a daemon of a local cluster, and starts the same command with more variables. `wrapper` is a command that ends by becoming it. */
 export async function restartDaemon(
   operator: Operator,
   registry: "instances" | "agent-instances",
   name: string,
   variables: Readonly<Record<string, string>>,
   meanwhile?: () => Promise<void>,
+  wrapper: readonly string[] = [],
 ): Promise<void> {
   const record = operator.instances(registry).find((one) => one.name === name);
   if (!record?.process) throw new Error(`${name} does not run`);
   const proc = `/proc/${record.process.pid}`;
   const records = join(operator.clusterFolder, registry);
   const wordsIn = (file: string): string[] => readFileSync(join(proc, file), "utf8").split("\0").filter(Boolean);
-  const [command = "", ...args] = wordsIn("cmdline");
+  const [command = "", ...args] = [...wrapper, ...wordsIn("cmdline")];
   const cwd = readlinkSync(join(proc, "cwd"));
   const env = Object.fromEntries(wordsIn("environ").map((line) => line.split(/=(.*)/s, 2))) as Record<string, string>;
   // Otherwise a member's agent would end with it.

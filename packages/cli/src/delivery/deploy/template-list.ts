@@ -13,4 +13,5 @@ export const templates: Readonly<Record<string, Template>> = {
   hello: { about: "a web server" },
   wordpress: { about: "a WordPress site with MariaDB, php-fpm and nginx", tutorial: "docs/start/run-wordpress.md" },
   etcd: { about: "an etcd of three members", tutorial: "docs/start/run-etcd.md" },
+  postgres: { about: "PostgreSQL that fails over", tutorial: "docs/start/run-postgresql.md" },
 };

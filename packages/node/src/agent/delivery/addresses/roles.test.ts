@@ -7,8 +7,10 @@ import type { AddressRow } from "@aether/core/internal/delivery/discovery/addres
 import { endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../../testing/cluster-harness.ts";
+import type { Answer } from "../../workloads/resources/health-check.ts";
 import { buildForwards } from "./bindings.ts";
 import { Relay } from "./relay/relay.ts";
+import { RoleHolders } from "./relay/role-holders.ts";
 
 const host = "127.0.0.1";
 const patient = { timeout: 20_000 };
@@ -111,11 +113,11 @@ describe("the address of the primary", { timeout: 60_000 }, () => {
     expect(first.clients).toBe(0);
   });
 
-  it("stays with a primary that only fails to answer, until another claims the role", async () => {
+  it("stays with the primary while all are too busy to answer, until another claims the role", async () => {
     const [first, second, third] = await startThree("primary", "replica", "replica");
     const { reach } = await openAddress("primary", [first, second, third]);
     const client = await reach();
-    first.role = "silent";
+    for (const instance of [first, second, third]) instance.role = "silent";
     await awaitChecks(first, 4);
     expect(client.isClosed).toBe(false);
     second.role = "primary";
@@ -124,15 +126,19 @@ describe("the address of the primary", { timeout: 60_000 }, () => {
   });
 
   it("closes on a node that reaches the primary but not the others, which may have chosen another", async () => {
-    const [first, second, third] = await startThree("primary", "replica", "replica");
-    const { dial, reach } = await openAddress("primary", [first, second, third]);
-    const client = await reach();
-    second.role = "silent";
-    third.role = "silent";
-    await expect.poll(() => client.isClosed, patient).toBe(true);
-    dial();
-    await awaitChecks(first);
-    expect(first.clients).toBe(1);
+    let others: Answer = "failed";
+    const holders = new RoleHolders(
+      "primary",
+      () => undefined,
+      async (asked) => (asked === "near" ? "passed" : others),
+    );
+    onTestFinished(() => holders.close());
+    holders.follow(["near", "far", "farther"].map((id) => ({ id, host: id, check: { port: 1, timeoutMs: 1 } })));
+    await expect.poll(() => [...holders.ids], patient).toEqual(["near"]);
+    others = "unreachable";
+    await expect.poll(() => [...holders.ids], patient).toEqual([]);
+    await sleep(1_200);
+    expect([...holders.ids]).toEqual([]);
   });
 
   it("stays with a primary that is told to stop until it has handed over, and never returns to its port", async () => {

@@ -235,6 +235,20 @@ const isCounted = async (): Promise<boolean> => {
 };
 assert.ok(await waitUntil(isCounted, 30_000, 500), JSON.stringify(agent.network.states));
 
+// A role's address leads through the relay, at the declared ports only, and only for a task that uses the role.
+const userAt = tasks.findIndex(({ workload }) => workload === "front");
+const bindings = [{ key: "uses", written: "api-primary", id: "api.primary" }] as const;
+const roleUser = { ...tasks[userAt], template: specOf({}, { kind: "vm", uses: ["api.primary"], bindings }).template } as Task;
+tasks[userAt] = roleUser;
+const roles = [{ name: "primary", check: { port: "web", path: "/", timeoutMs: 5_000 } }];
+const withRole = { ...rows["service-address/api"], sides: [{ workload: "api", weight: 10_000, roles }] };
+agent.names.take({ whole: false, things: { "service-address/api": withRole }, removed: [] });
+await agent.names.attach(roleUser);
+const primary = await resolve("front", "api-primary");
+assert.equal(await fetchIn("front", primary), own.agent);
+assert.deepEqual(await call("front", `tcp:${primary}:5432`, `tcp:${primary}:9000`), [own.agent, "refused"]);
+for (const name of ["other", "script", "host"]) assert.deepEqual(await call(name, `tcp:${primary}:5432`), ["refused"], name);
+
 // An open connection outlasts a restart of the agent.
 const held = await start("front", echoMain, "hold", lasting, "5432");
 await Promise.all([agent.names.close(), agent.network.close()]);

@@ -48,16 +48,18 @@ export async function checkInstance(host: string, check: InstanceCheck, localAdd
   if (failure !== undefined) throw new Error(failure.reason);
 }
 
-/** `failed`: the instance has said no, or its host has refused the connection. `none`: nothing came back in time. */
-export type Answer = "passed" | "failed" | "none";
+/** `failed`: the instance has said no, or its host has refused the connection. `slow`: it took the connection, but gave no answer in time. */
+export type Answer = "passed" | "failed" | "slow" | "unreachable";
 
 /** The same, for a node that must tell a no from silence. Never rejects. */
 export function askInstance(host: string, check: InstanceCheck, localAddress?: string): Promise<Answer> {
   const signal = AbortSignal.timeout(check.timeoutMs);
-  return ask({ host, localAddress }, check, signal).then(
+  let silence: Answer = "unreachable";
+  const onConnect = (): void => void (silence = "slow");
+  return ask({ host, localAddress }, check, signal, onConnect).then(
     (failure) => (failure === undefined ? "passed" : "failed"),
     ({ code }: NodeJS.ErrnoException) =>
-      !signal.aborted && (code === "ECONNREFUSED" || code === "ECONNRESET") ? "failed" : "none",
+      !signal.aborted && (code === "ECONNREFUSED" || code === "ECONNRESET") ? "failed" : silence,
   );
 }
 
@@ -89,6 +91,7 @@ async function ask(
   { host, localAddress }: Pick<LocatedTask, "host" | "localAddress">,
   check: Omit<InstanceCheck, "timeoutMs">,
   signal: AbortSignal,
+  onConnect = (): void => undefined,
 ): Promise<Failure> {
   const { port, path, isTls, headers } = check;
   const target = { host, port, signal, ...(localAddress !== undefined && { localAddress }) };
@@ -100,6 +103,7 @@ async function ask(
   // The check asks whether it answers, not who it is.
   const options = { ...target, path: path.replaceAll(/[^!-~]+/g, encodeURIComponent), agent: false, rejectUnauthorized: false };
   const request = (isTls === true ? getSecurely : get)({ ...options, headers }).on("error", () => undefined);
+  request.once("socket", (socket) => socket.once("connect", onConnect));
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const { statusCode = 0 } = response;
   let body = "";

@@ -2,10 +2,10 @@
  * Decides which instances have a role, from this node's own checks, so that it needs neither members nor the agent.
  *
  * Any role but `primary` is held by each listed instance that passes. For `primary` the first rule that applies decides:
- * 1. Nobody, if more than half of the instances are silent. This node is on the small side of a partition, and the other may have a new primary.
+ * 1. Nobody, if more than half of the instances are unreachable. This node is on the small side of a partition, and the other may have a new primary.
  * 2. Nobody, if two pass. No node can tell which is right, and each must give the same answer.
  * 3. The one that passes. But a new holder waits until all have been asked once, since a slower one may claim the role too.
- * 4. The holder stays while it is listed and only fails to answer. That may be this node's load, and nobody else claims the role.
+ * 4. The holder stays while it is listed and only fails to answer. That may be only load, and nobody else claims the role.
  *
  * The primary is still checked after it has been unlisted, as when it is told to stop. So it serves until it has handed the role over.
  */
@@ -24,22 +24,27 @@ interface Watched {
   claimant: Claimant;
   isListed: boolean;
   answer: Answer | "not-asked";
-  /** Checks in a row without an answer. */
+  /** Checks in a row without an answer, and those without even a connection. */
   misses: number;
+  failedDials: number;
   timer?: NodeJS.Timeout;
 }
 
-/** After so many misses an instance counts as silent. */
+/** One miss may be a lost packet, or a stall of this process. */
 const missesMax = 3;
+
+const isSilence = (answer: Watched["answer"]): boolean => answer === "slow" || answer === "unreachable";
 
 export class RoleHolders {
   /** The ids of the instances that get connections. */
   ids: ReadonlySet<string> = new Set();
   readonly isExclusive: boolean;
   readonly #onChange: () => void;
+  readonly #ask: typeof askInstance;
   readonly #watched = new Map<string, Watched>();
 
-  constructor(role: string, onChange: () => void) {
+  constructor(role: string, onChange: () => void, ask = askInstance) {
+    this.#ask = ask;
     this.isExclusive = role === primaryRole;
     this.#onChange = onChange;
   }
@@ -60,7 +65,7 @@ export class RoleHolders {
   }
 
   #begin(claimant: Claimant): void {
-    const watched: Watched = { claimant, isListed: true, answer: "not-asked", misses: 0 };
+    const watched: Watched = { claimant, isListed: true, answer: "not-asked", misses: 0, failedDials: 0 };
     this.#watched.set(claimant.id, watched);
     void this.#check(watched);
   }
@@ -72,10 +77,11 @@ export class RoleHolders {
 
   async #check(watched: Watched): Promise<void> {
     const { id, host, localAddress, check } = watched.claimant;
-    const answer = await askInstance(host, check, localAddress);
+    const answer = await this.#ask(host, check, localAddress);
     if (this.#watched.get(id) !== watched) return;
     watched.answer = answer;
-    watched.misses = answer === "none" ? watched.misses + 1 : 0;
+    watched.misses = isSilence(answer) ? watched.misses + 1 : 0;
+    watched.failedDials = answer === "unreachable" ? watched.failedDials + 1 : 0;
     watched.timer = setTimeout(() => void this.#check(watched), roleCheckMs.interval);
     this.#decide();
   }
@@ -99,11 +105,11 @@ export class RoleHolders {
     const [passing, rival] = all.filter(({ answer }) => answer === "passed");
     const isNew = passing !== undefined && !this.ids.has(passing.claimant.id);
     // A new holder needs answers now. An old one loses the role only after several misses.
-    const silent = all.filter(({ misses }) => misses >= (isNew ? 1 : missesMax));
-    if (2 * silent.length > all.length || rival !== undefined) return [];
+    const unreachable = all.filter(({ failedDials }) => failedDials >= (isNew ? 1 : missesMax));
+    if (2 * unreachable.length > all.length || rival !== undefined) return [];
     if (passing === undefined) return all.filter((one) => this.#isSlowHolder(one));
     return isNew && all.some(({ answer }) => answer === "not-asked") ? [] : [passing];
   }
 
-  #isSlowHolder = ({ claimant, answer }: Watched): boolean => answer === "none" && this.ids.has(claimant.id);
+  #isSlowHolder = ({ claimant, answer }: Watched): boolean => isSilence(answer) && this.ids.has(claimant.id);
 }
