@@ -121,9 +121,13 @@ export const longSuites: readonly Suite[] = [
   },
   {
     name: "machine-backups",
-    about: "backups of whole machines with QEMU and restic, and a guest that comes back in a new cluster",
+    about: "backups of whole machines with QEMU and restic, their drills and files, and a guest that comes back in a new cluster",
     cost: "core",
-    process: ["packages/cli/src/journey/machine.process.test.ts", "packages/node/src/agent/storage/backup/machine"],
+    process: [
+      "packages/cli/src/journey/machine.process.test.ts",
+      "packages/cli/src/storage/vm-backup",
+      "packages/node/src/agent/storage/backup/machine",
+    ],
     covers: [
       ...["core/src/storage/backup", "core/src/storage/vm-backup", "cli/src/storage/vm-backup"].map((at) => `packages/${at}`),
       ...["storage/backup", "workloads/migration", "workloads/runtime/vm"].map((at) => `packages/node/src/agent/${at}`),

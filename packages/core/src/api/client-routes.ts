@@ -184,6 +184,7 @@ export const clientRoutes = {
   vmBackups: {
     get: "GET /v1/vm-backups/{instance}",
     create: "POST /v1/vm-backups/{instance}",
+    drill: "POST /v1/vm-backups/{instance}/drill",
     restore: "POST /v1/vm-backups/{instance}/restore",
     restoreAs: "PUT /v1/restored-vms/{name}",
     openRepository: "PUT /v1/vm-repositories/{name}",

@@ -70,6 +70,8 @@ export function taskText(task: JobTask): string {
       return `Restore of ${task.path === undefined ? "" : `${task.path} from `}backup ${task.backup}`;
     case "read":
       return `Reading of backup ${task.backup}`;
+    case "drill":
+      return `Drill of ${task.backup === undefined ? "the newest backup" : `backup ${task.backup}`}`;
     case "clone":
       return `Clone of snapshot ${task.name}`;
     default:
@@ -96,3 +98,8 @@ export const timeName = (at: number): string => new Date(at).toISOString().repla
 
 /** For the attribute `pattern` of a field. */
 export const snapshotNamePattern = String.raw`[a-z0-9]([a-z0-9\-]{0,30}[a-z0-9])?`;
+
+/** A volume's id is WORKLOAD.SLOT.NAME. */
+export const instancesWithDisks = (volumes: readonly { readonly id: string }[]): readonly string[] => [
+  ...new Set(volumes.flatMap(({ id }) => /^.+(?=\.)/.exec(id) ?? [])),
+];

@@ -6,7 +6,7 @@ import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
 import { shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
-import type { View } from "../data/views.ts";
+import type { Slots, View } from "../data/views.ts";
 import { Callout, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
@@ -14,6 +14,7 @@ import { VolumeTools } from "../parts/volumes/actions.tsx";
 import { Backups, Replicas, Snapshots } from "../parts/volumes/copies.tsx";
 import { JobHistory, OpenJobs, useJobs } from "../parts/volumes/jobs.tsx";
 import { CouldLose, lossAgeMs } from "../parts/volumes/loss.tsx";
+import { MachineBackups } from "../parts/volumes/machine-backups.tsx";
 import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
@@ -30,9 +31,19 @@ export const view: View = {
   List: Volumes,
   One: Volume,
   search: [findVolumes, findCopies],
-  actionsOn: ({ kind, detail }) => (kind === "Workload" && detail?.startsWith("vm") === true ? ["Take a snapshot"] : []),
-  slots: { "workload.cards": MachineSnapshots },
+  actionsOn: ({ kind, detail }) =>
+    kind === "Workload" && detail?.startsWith("vm") === true ? ["Take a snapshot", "Clone now"] : [],
+  slots: { "workload.cards": MachineCards },
 };
+
+function MachineCards({ workload }: Slots["workload.cards"]) {
+  return (
+    <>
+      <MachineSnapshots workload={workload} />
+      <MachineBackups workload={workload} />
+    </>
+  );
+}
 
 async function findVolumes(): Promise<readonly Hit[]> {
   const { volumes } = await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`);

@@ -4,6 +4,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { holdsText, listStored, withSource, withVmBackups } from "./source.ts";
+import { drillText } from "./verify.ts";
 
 const columns: readonly Column<Backup>[] = [
   { title: "ID", cell: ({ id }) => id },
@@ -22,8 +23,19 @@ export const run = withVmBackups((session) =>
     const nextBackupAt = catalog?.nextBackupAt ?? null;
     const none = `no backup of ${instance} is known${isRead ? "" : "; --refresh reads the repository"}`;
     const table = renderTable(columns, backups, false, shell.columns).trimEnd();
-    printResult(call, shell, { instance, backups, others, nextBackupAt }, backups.length > 0 ? table : none);
+    const { lastDrill = null, nextDrillAt = null } = catalog ?? {};
+    printResult(
+      call,
+      shell,
+      { instance, backups, others, nextBackupAt, lastDrill, nextDrillAt },
+      backups.length > 0 ? table : none,
+    );
     if (nextBackupAt !== null) shell.err(`the next is due ${momentText(nextBackupAt)}\n`);
+    if (lastDrill !== null)
+      shell.err(
+        `${lastDrill.state === "failed" ? "warning: " : ""}${momentText(lastDrill.endedAt ?? 0)}: ${drillText(lastDrill)}\n`,
+      );
+    if (nextDrillAt !== null) shell.err(`the next drill is due ${momentText(nextDrillAt)}\n`);
     if (others.length > 0) shell.err(`note: the repository also has backups of ${others.join(", ")}\n`);
     for (const problem of catalog?.problems ?? []) shell.err(`warning: ${instance}: ${problem}\n`);
   }),

@@ -17,6 +17,7 @@ import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { readCatalog } from "../volume/backup-api.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
+import { restoreFiles } from "./files.ts";
 import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
 
 interface Requested {
@@ -26,6 +27,7 @@ interface Requested {
 
 export const run = withVmBackups(async (session) => {
   const { api, call, shell, connection } = session;
+  if ((call.text("path") ?? call.text("to")) !== undefined) return restoreFiles(session);
   refuseWrongFlags(session);
   const { workload, written, what } = await withSource(session, async (source) => {
     const backup = await chooseBackup(session, source);

@@ -2,25 +2,40 @@ import type { BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { checkedVolume, withBackups } from "./backup-api.ts";
+import { checkedVolume, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath, readBackup } from "./backup-stream.ts";
-import { chooseBackup } from "./choose-backup.ts";
+import { chooseBackup, type BackupChoice } from "./choose-backup.ts";
 
-/** `aether volume backup show ID [PATH]`. A backup may have millions of files, so each is printed as it comes, and columns have fixed widths. */
+/** `aether volume backup show ID [PATH]`. */
 export const run = withBackups(async (session) => {
-  const { call, shell } = session;
+  const { call } = session;
   const id = checkedVolume(call.arg("volume"));
   const path = checkedPath(call.args["path"] ?? "");
   const choice = await chooseBackup(session, id);
+  await printFiles(session, { volume: choice.from }, choice, listFiles(session, id, choice, path));
+});
+
+export const listFiles = (
+  session: Session,
+  volume: string,
+  choice: BackupChoice,
+  path: string,
+): AsyncIterable<readonly BackupFile[]> =>
+  parseLines(readBackup(session, volume, choice, { action: session.call.switched("recursive") ? "list-all" : "list", path }));
+
+/** A backup may have millions of files, so each is printed as it comes, and columns have fixed widths. `origin` begins the JSON. */
+export async function printFiles(
+  { call, shell }: Session,
+  origin: object,
+  choice: Pick<BackupChoice, "backup" | "what">,
+  batches: AsyncIterable<readonly BackupFile[]> | Iterable<readonly BackupFile[]>,
+): Promise<void> {
   const isJson = call.output === "json";
   if (!isJson) shell.err(`${choice.what}\n`);
   // The head waits for the first file, so that a failure leaves no output.
-  const head = isJson
-    ? `{"volume":${JSON.stringify(choice.from)},"backup":${JSON.stringify(choice.backup)},"files":[`
-    : formatRow(titles);
-  const action = call.switched("recursive") ? "list-all" : "list";
+  const head = isJson ? `${JSON.stringify({ ...origin, backup: choice.backup }).slice(0, -1)},"files":[` : formatRow(titles);
   let count = 0;
-  for await (const files of parseLines(readBackup(session, id, choice, { action, path }))) {
+  for await (const files of batches) {
     const texts = files.map((file) => (isJson ? JSON.stringify(file) : formatRow(cellsOf(file))));
     const separator = isJson ? "," : "";
     shell.out((count === 0 ? head : separator) + texts.join(separator));
@@ -29,7 +44,7 @@ export const run = withBackups(async (session) => {
   }
   if (isJson) shell.out(`${count === 0 ? head : ""}]}\n`);
   else if (count === 0) shell.out("it holds no files\n");
-});
+}
 
 const titles = ["TYPE", "MODE", "SIZE", "MODIFIED", "PATH"];
 

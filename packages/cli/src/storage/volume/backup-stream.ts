@@ -2,6 +2,7 @@
 import { text } from "node:stream/consumers";
 import { formatBackupPath, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
+import { parentOf } from "@aether/core/internal/storage/job/state";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
@@ -25,12 +26,12 @@ export function checkedPath(given: string): string {
 export async function* readBackup(
   session: Session,
   volume: string,
-  { from, backup }: BackupChoice,
+  { from, backup, disk }: BackupChoice,
   request: Pick<BackupRequest, "action" | "path">,
 ): AsyncGenerator<Buffer> {
   const { api, context } = session;
   await requireFeatureLevel(api, 7, "reading the files of a backup");
-  const id = await requestJob(api, volume, { kind: "read", from, backup });
+  const id = await requestJob(api, volume, { kind: "read", from, backup, ...(disk !== undefined && { disk }) });
   const job = await followJob(session, id, undefined, ({ progress }) => progress?.step === awaitsReaderStep);
   if (job.endedAt !== null) requireSuccess(job);
 
@@ -42,6 +43,7 @@ export async function* readBackup(
   yield* stream.stdout as AsyncIterable<Buffer>;
   const [code, message] = await ended;
   if (code === 0) return;
+  if (disk !== undefined) throw guestFilesFailure(code, printable(message), parentOf(from), backup);
   const source = from === volume ? "" : ` --from-volume ${from}`;
   if (code === exit.notFound)
     throw new Failure(code, printable(message), `see: aether volume backup show ${volume} --backup ${backup}${source}`);
@@ -49,5 +51,15 @@ export async function* readBackup(
     exit.failed,
     `${target.node} could not read the backup: ${printable(message)}`,
     `see: aether volume verify ${volume}`,
+  );
+}
+
+function guestFilesFailure(code: number, message: string, instance: string, backup: string): Failure {
+  if (code === exit.notFound)
+    return new Failure(code, message, `see: aether workload backup show ${instance} --backup ${backup}`);
+  return new Failure(
+    exit.failed,
+    message,
+    `the guest itself can read all its files: aether workload restore ${instance} --as NAME`,
   );
 }

@@ -10,6 +10,8 @@ export interface BackupChoice {
   readonly from: string;
   readonly backup: string;
   readonly what: string;
+  /** For the guest's files in a machine's backup: the disk that holds them. */
+  readonly disk?: string;
 }
 
 /** The job names one backup, so that a later one cannot take the place of the one that was confirmed. */

@@ -3,6 +3,7 @@ import { existsSync, lstatSync, mkdtempSync, renameSync, rmSync, statSync } from
 import { dirname, join } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
+import { parentOf } from "@aether/core/internal/storage/job/state";
 import { byteName, nameBytes } from "@aether/node/internal/host/tar";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -13,14 +14,21 @@ import type { Tally } from "../../workloads/exec/pack.ts";
 import { unpack } from "../../workloads/exec/unpack.ts";
 import type { Session } from "./backup-api.ts";
 import { readBackup } from "./backup-stream.ts";
-import { chooseBackup } from "./choose-backup.ts";
+import { chooseBackup, type BackupChoice } from "./choose-backup.ts";
 
-export async function restoreHere(session: Session, id: string, path: string, to: string): Promise<void> {
+/** `choose` is called once the target is known to be free. */
+export async function restoreHere(
+  session: Session,
+  id: string,
+  path: string,
+  to: string,
+  choose: () => Promise<BackupChoice> = () => chooseBackup(session, id),
+): Promise<void> {
   const { call, shell } = session;
   const target = chooseTarget(id, path, to);
   const shown = printable(target.toString());
   refuseExisting(target);
-  const choice = await chooseBackup(session, id);
+  const choice = await choose();
   const draft = mkdtempSync(join(dirname(target.toString()), ".aether-restore-"));
   const removeDraft = (): void => rmSync(draft, { recursive: true, force: true });
   process.once("exit", removeDraft);
@@ -45,7 +53,14 @@ export async function restoreHere(session: Session, id: string, path: string, to
     removeDraft();
   }
   const { files, bytes } = tally;
-  const result = { volume: choice.from, backup: choice.backup, path, to: target.toString(), files, bytes };
+  const result = {
+    ...(choice.disk === undefined ? { volume: choice.from } : { instance: parentOf(choice.from) }),
+    backup: choice.backup,
+    path,
+    to: target.toString(),
+    files,
+    bytes,
+  };
   printResult(call, shell, result, `restored ${counted(files, "file")}, ${bytesText(bytes)} to ${shown} from ${choice.what}`);
 }
 

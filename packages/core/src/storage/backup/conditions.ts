@@ -1,12 +1,18 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { parentOf, volumeJobs } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
+import { catalogs } from "./state.ts";
 
-const watched = { backup: "backup", verify: "verification of the backups", snapshot: "scheduled snapshot" };
+const watched = {
+  backup: "backup",
+  verify: "verification of the backups",
+  snapshot: "scheduled snapshot",
+  drill: "drill of the backups",
+};
 
 export const volumeBackupFailing: Condition = {
   name: "volume-backup-failing",
-  about: "the last backup, verification or scheduled snapshot of a volume has failed",
+  about: "the last backup, verification, drill or scheduled snapshot of a volume has failed",
   severity: "warning",
   forMs: 0,
   // A volume has no catalog until a backup has succeeded.
@@ -19,6 +25,8 @@ export const volumeBackupFailing: Condition = {
     const [, what] =
       Object.entries(watched).find(([kind]) => {
         const last = ended.find(({ row }) => row.task.kind === kind)?.row;
+        // Without a schedule no later drill would end the alert.
+        if (kind === "drill") return last?.state === "failed" && world.get(catalogs, id)?.row.next.drill != null;
         // Whoever asks for a snapshot sees it fail, and may never ask again.
         return last?.state === "failed" && (kind !== "snapshot" || last.dueAt !== null);
       }) ?? [];

@@ -63,7 +63,7 @@ function decideRequest(world: World, { id: volume, task }: typeof RequestVolumeJ
 /**
  * The jobs that a new task cancels. An instance runs one job at a time, and a restore must wait neither for a dead node nor for upkeep.
  * So a restore, a rollback, and the list that precedes a restore cancel the instance's jobs on nodes that do not respond. A restore or a
- * rollback also cancels a running verification. No task cancels a job that is still queued, or another restore or rollback.
+ * rollback also cancels a running verification or drill. No task cancels a job that is still queued, or another restore or rollback.
  */
 export function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
   if (!replacesData(newTask) && newTask.kind !== "list" && newTask.kind !== "read") return [];
@@ -75,7 +75,7 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     if (!isResponding(world, job.node)) return true;
     // The restore of a machine begins by reading its definition.
     const isRestore = replacesData(newTask) || (newTask.kind === "read" && isAllDisks(newTask.from));
-    return isRestore && job.task.kind === "verify";
+    return isRestore && ["verify", "drill"].includes(job.task.kind);
   });
 }
 
@@ -140,6 +140,10 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
 
   // `award` orders the job on the best bidder, or records `why` no node can take it. It gives no event if the job has that reason already.
   const [event] = award(world, job, bids);
+  // A drill that waited for room would raise no alert. A node that is only slow to bid is asked again.
+  const delay = event === undefined ? job.row.delay : "why" in event && String(event["why"]);
+  const hasAllBids = Object.entries(bids).every(([node, bid]) => isBidAnswer(bid) || !isResponding(world, node));
+  if (job.row.task.kind === "drill" && typeof delay === "string" && hasAllBids) return { events: [failure(id, delay)] };
   if (event === undefined) return nothing;
 
   // A job that no node can take stays queued, except for the clone and the restore of a whole machine. While these waited for room they

@@ -17,6 +17,7 @@ import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { migratedEntries } from "../../workloads/scheduler/volume-claims.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
+import { drillTemplateOf } from "../job/drill-template.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { copyTargetsOf, isOfLevel7, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
@@ -26,6 +27,7 @@ import { needsIn } from "../../workloads/secret/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
+import { computeDrillRoom } from "./drills.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
@@ -84,6 +86,8 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   const migration = moves.find(({ row }) => isOpen(row)) ?? openMoveOf(world, volume);
   if (migration !== undefined) return { waits: `migration ${migration.id} comes first` };
   const home = world.get(volumes, volume)?.row.node;
+  // A drill needs memory and disk, which only a bid can tell.
+  if (task.kind === "drill") return { among: null };
   const asked = task.kind === "restore" ? task.node : undefined;
   const protection = whyProtected(world, asked ?? home ?? "");
   if (protection !== null) return { waits: protection };
@@ -100,10 +104,11 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
 }
 
-/** An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. */
+/** An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. Drills come last. */
 function firstInLine(world: World, instance: string): VolumeJob | undefined {
   const rank = ({ row }: VolumeJob): number => {
     if (row.state !== "queued") return 0;
+    if (row.task.kind === "drill") return 3;
     return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
   const open = world.by(volumeJobs, "instance", instance);
@@ -156,7 +161,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const keptSets = "upkeep" in task && agentLevelOf(world, node) >= 7 ? listKeptSets(world, volume, policy.keep) : [];
-  const definition = vm !== undefined && task.kind === "backup" ? runningSpecOf(world, volume) : undefined;
+  const definition = vm !== undefined && ["backup", "drill"].includes(task.kind) ? runningSpecOf(world, volume) : undefined;
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -175,6 +180,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),
     ...(definition !== undefined && { definition }),
+    ...(task.kind === "drill" && { room: computeDrillRoom(world, job.row) }),
   };
   return VolumeJobOrdered.of(job.id, { terms });
 }
@@ -191,15 +197,23 @@ function policyFor(world: World, volume: string, task: JobTask, node: string): B
 }
 
 /** What a bidder must have: restic, the repository, and for a restore all that the instance needs. For a clone, room. */
-export function buildBidRequest(
-  world: World,
-  { row: { volume, task, vm } }: VolumeJob,
-): { reservation: Reservation; needs: string[] } {
+export function buildBidRequest(world: World, { row }: VolumeJob): { reservation: Reservation; needs: string[] } {
+  const { volume, task, vm } = row;
   const disks = diskTermsOf(world, vm?.disks ?? []);
   if (vm?.clone !== undefined)
     return { reservation: roomOf(disks), needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))] };
   const spec = specOfVolume(world, volume);
   const { repository } = resolveBackupPolicy(world, volume, task);
+  const drilled = task.kind === "drill" ? runningSpecOf(world, volume) : undefined;
+  if (drilled !== undefined)
+    return {
+      reservation: plus(noReservation, computeDrillRoom(world, row)),
+      needs: [
+        "program:restic",
+        ...repositoryNeeds(repository),
+        ...needsIn(world, { ...drilled, template: drillTemplateOf(drilled.template) }),
+      ],
+    };
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
   const workload = workloadOfVolume(world, volume);
   const template = spec && { ...spec.template, volumes: migratedEntries(world, { workload, slot: slotOf(volume), spec }) };
@@ -231,7 +245,11 @@ export function award(world: World, job: VolumeJob, bids: Readonly<Record<string
   // The instances of a set that is restored would otherwise all get the same best node.
   const taken = listInStep(world, job).map(({ row }) => row.node ?? world.get(volumes, row.volume)?.row.node);
   const crowding = (node: string): number => taken.filter((each) => each === node).length;
-  const [best] = able.toSorted((a, b) => crowding(a.node) - crowding(b.node) || b.score - a.score);
+  // A repository that is a folder may be on the machine's node alone, although another node has one of the same path.
+  const home = job.row.task.kind === "drill" ? world.get(volumes, job.row.volume)?.row.node : undefined;
+  const best =
+    able.find(({ node }) => node === home) ??
+    able.toSorted((a, b) => crowding(a.node) - crowding(b.node) || b.score - a.score)[0];
   if (best !== undefined) return [orderOn(world, job, best.node)];
   const lacks = scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`);
   const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, faultCharsMax);

@@ -9,11 +9,14 @@ const first = { v: 1, level: 4 } as const;
 
 export const Next = Schema.Struct({ schedule: Schedule, at: Timestamp });
 
-/** Names the next due time, in the entry that requests the job of the previous one. `next` is null if there is no such schedule any more. */
+/**
+ * Names the next due time, in the entry that requests the job of the previous one. `next` is null if there is no such schedule any more.
+ * The kind `drill` is of feature level 7.
+ */
 export const VolumeScheduleAdvanced = defineEvent({
   ...first,
   type: "VolumeScheduleAdvanced",
-  fields: { kind: Schema.Literals(["backup", "snapshot"]), next: Schema.NullOr(Next) },
+  fields: { kind: Schema.Literals(["backup", "snapshot", "drill"]), next: Schema.NullOr(Next) },
 });
 export const VolumeBackedUp = defineEvent({ ...first, type: "VolumeBackedUp", fields: { location: Location, backup: Backup } });
 export const VolumeBackupsListed = defineEvent({

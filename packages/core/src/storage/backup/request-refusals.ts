@@ -66,6 +66,10 @@ function level7Refusal(world: World, id: string, task: JobTask): Rejection | nul
   if (!isOfLevel7(task)) return null;
   if (featureLevelOf(world) < 7)
     return reject("feature_level", "this job needs feature level 7", "see: aether cluster upgrade --help");
+  if (task.kind === "drill")
+    return reject("invalid", "a drill is of a whole machine", "see: aether workload backup verify --help");
+  if (task.kind === "read" && task.disk !== undefined && !isAllDisks(task.from))
+    return reject("invalid", "only the backup of a whole machine has disks", "see: aether workload backup show --help");
   // That command gets the consent, and empties all volumes of the instance at once.
   if (task.kind === "empty") {
     const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${parentOf(id)} --empty`;
@@ -78,8 +82,8 @@ function level7Refusal(world: World, id: string, task: JobTask): Rejection | nul
   if (specOfVolume(world, id)?.template.kind === "vm")
     return reject(
       "conflict",
-      `${id} is a machine's disk, whose files only the machine can read`,
-      `for all of it: aether volume restore ${id}`,
+      `${id} is a machine's disk, whose files are read from the backups of the whole machine`,
+      `see: aether workload backup show ${parentOf(id)}`,
     );
   if (task.kind !== "restore") return null;
   if (!parseBackupPath(task.path ?? ""))

@@ -8,7 +8,7 @@
  * 3. Remove a snapshot, if the volume's storage pool is low.
  * 4. Remove the data that a restore has replaced, once its day is over.
  * 5. Follow the schedule of backups.
- * 6. Follow the schedule of snapshots.
+ * 6. Follow the schedule of snapshots, and then that of a machine's drills.
  *
  * A job that only waits holds up none of the later steps.
  *
@@ -47,6 +47,7 @@ import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { findAgentFault, planDispatch, orderOn } from "./dispatch.ts";
+import { isDrillVolume, planScheduledDrill } from "./drills.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
@@ -69,7 +70,7 @@ import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
 type Schedule = NonNullable<BackupPolicy["schedule"]>;
-type ScheduledKind = "backup" | "snapshot";
+type ScheduledKind = "backup" | "snapshot" | "drill";
 /** Where a restore has staged the data of one volume. */
 type Place = Pick<Terms, "node" | "driver" | "sizeBytes" | "location" | "options">;
 
@@ -102,6 +103,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
     () => expireKeptData(review),
     () => followSchedule(review, "backup"),
     () => followSchedule(review, "snapshot"),
+    () => followSchedule(review, "drill"),
   ];
   for (const step of steps) {
     const events = step();
@@ -343,7 +345,7 @@ function expireKeptData({ world, volume, jobs, now, newJobId }: Review): Events 
 /** One entry both requests the job of a due time and records the next due time, so no leader can skip or repeat one. */
 function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: ScheduledKind): Events {
   const schedule = findSchedule(world, volume, kind);
-  const recorded = catalogOf(world, volume).next[kind];
+  const recorded = catalogOf(world, volume).next[kind] ?? null;
 
   // A schedule that is new or has changed counts from now, and requests no job yet. A schedule that is gone clears the due time.
   if (!isSameJson(schedule, recorded?.schedule)) return [recordNextDueTime(volume, kind, schedule, now)];
@@ -354,6 +356,9 @@ function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: Sc
   if (isPreviousJobOpen) return [];
 
   const coveredUntil = Math.max(recorded.at, now - backlogMs);
+  // Drills that were missed are not made up for, because each would try the same backup.
+  if (kind === "drill")
+    return [...planScheduledDrill(world, newJobId, recorded.at), recordNextDueTime(volume, kind, schedule, now)];
   const due: DueBackup = kind === "backup" ? planDueBackup(world, volume, recorded.at, now) : { kind: "alone" };
   if (due.kind === "waits") return [];
   if (due.kind === "set") {
@@ -385,6 +390,8 @@ function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedu
   if (name === undefined) return undefined;
 
   const policy = workload.spec.backup;
+  if (kind === "drill")
+    return policy?.drillSchedule !== undefined && isDrillVolume(world, volume) ? policy.drillSchedule : undefined;
   // The site's profile covers all volumes of a workload without a snapshot schedule, even those that the policy's `volumes` leaves out.
   if (kind === "snapshot" && policy?.snapshotSchedule === undefined) return snapshotPolicyOf(world)?.snapshotSchedule;
   const isLeftOut = policy?.volumes?.includes(name) === false;

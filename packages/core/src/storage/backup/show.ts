@@ -65,3 +65,12 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     ],
   };
 }
+
+export function showLastDrill(world: World, disks: readonly { readonly volume: string }[]): JobShown | null {
+  const [last] = disks
+    .flatMap(({ volume }) => jobsOf(world, volume))
+    .filter(({ row }) => row.task.kind === "drill" && (row.state === "succeeded" || row.state === "failed"))
+    .filter(({ row }) => isOfWorkload(world, row.volume, row.requested.index))
+    .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
+  return last === undefined ? null : showJob(world, last);
+}

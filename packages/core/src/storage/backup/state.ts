@@ -18,7 +18,7 @@ export interface CatalogRow {
   readonly snapshots: readonly Snapshot[];
   readonly snapshotsOn: string | null;
   readonly verified: { readonly at: number; readonly percent: number } | null;
-  readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null>>;
+  readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null> & { drill?: typeof Next.Type | null }>;
   /** The secret whose password has last worked, and the index of the entry that says so. Level 7. */
   readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
 }
@@ -40,7 +40,9 @@ export const catalogs: Table<CatalogRow, "workload" | "password"> = {
     password: ({ opened }) => (opened?.secret == null ? [] : [opened.secret]),
   },
   due({ next, snapshots }) {
-    const times = [next.backup?.at, next.snapshot?.at, ...snapshots.map(({ keptUntil }) => keptUntil)].flatMap((at) => at ?? []);
+    const times = [next.backup?.at, next.snapshot?.at, next.drill?.at, ...snapshots.map(({ keptUntil }) => keptUntil)].flatMap(
+      (at) => at ?? [],
+    );
     return times.length === 0 ? null : Math.min(...times);
   },
 };

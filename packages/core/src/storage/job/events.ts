@@ -58,8 +58,10 @@ export const Terms = Schema.Struct({
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
   /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. Feature level 7. */
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
-  /** Of a machine's backup: the spec that goes into it. Feature level 7. */
+  /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. Feature level 7. */
   definition: Schema.optionalKey(WorkloadSpec),
+  /** What a drill holds of its node. Feature level 7. */
+  room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
 });
 export type Terms = typeof Terms.Type;
 

@@ -1,16 +1,19 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
+import { referencesIn } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { usesRepository, volumeJobs } from "./state.ts";
 
-/** A node may have a repository's secrets only while it has a job there. */
+/** A node may have a repository's secrets only while it has a job there, and the key of a machine's TPM while it has a drill of that. */
 export const volumeJobGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     world.by(volumeJobs, "view", agent).flatMap(({ row: { order, task, tenant } }) => {
       const isOwn = usesRepository(task) && order?.incarnation === world.get(agents, agent)?.row.incarnation;
-      return isOwn ? repositorySecretsOf(order?.policy, tenant) : [];
+      if (!isOwn) return [];
+      const tpmKey = task.kind === "drill" ? order?.definition?.template.vm?.tpmKey : undefined;
+      return [...repositorySecretsOf(order?.policy, tenant), ...referencesIn([tpmKey ?? ""], tenant).map(({ path }) => path)];
     }),
   usersOf: (world, path) =>
     world

@@ -48,8 +48,13 @@ export const JobTask = Schema.Union([
   }),
   /** Replaces the volume's data with none. Feature level 7. */
   Schema.Struct({ kind: kind("empty") }),
-  /** Has a node serve one stream that lists or downloads files of the backup. Feature level 7. */
-  Schema.Struct({ kind: kind("read"), from: VolumeId, backup: BackupId }),
+  /**
+   * Has a node serve one stream that lists or downloads files of the backup. With `disk` they are the guest's files on that disk of a
+   * machine. Feature level 7.
+   */
+  Schema.Struct({ kind: kind("read"), from: VolumeId, backup: BackupId, disk: optional(Name) }),
+  /** Boots a copy of a machine's backup, by default of the newest. Feature level 7. */
+  Schema.Struct({ kind: kind("drill"), backup: optional(BackupId) }),
 ]);
 export type JobTask = typeof JobTask.Type;
 
@@ -164,6 +169,8 @@ export const Outcome = Schema.Struct({
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),
+  /** The backup that a drill has tried, and how long its guest took to pass. Feature level 7. */
+  drill: optional(Schema.Struct({ backup: BackupId, bootMs: optional(Index) })),
   /** Of a job whose order has `keepAs`: the volumes that have this snapshot now, and why another has none. Feature level 7. */
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
   /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */

@@ -39,13 +39,14 @@ export type VolumeJob = Stored<VolumeJobRow>;
 /** A job's volume, or a volume's instance. A standalone volume stands for itself. */
 export const parentOf = (id: string): string => id.replace(/\.[^.]*$/, "");
 export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
-export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore", "read"].includes(kind);
+export const usesRepository = ({ kind }: JobTask): boolean =>
+  ["backup", "verify", "list", "restore", "read", "drill"].includes(kind);
 export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty"].includes(kind);
 
 /** Whether only members and agents of feature level 7 know the task. */
 export const isOfLevel7 = (task: JobTask): boolean =>
-  task.kind === "empty" || task.kind === "read" || isPartial(task) || ("from" in task && isAllDisks(task.from));
-/** Whether it backs up, verifies or restores a whole machine. Level 7. */
+  ["empty", "read", "drill"].includes(task.kind) || isPartial(task) || ("from" in task && isAllDisks(task.from));
+/** Whether it backs up, verifies, tries or restores a whole machine. Level 7. */
 export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>
   vm !== undefined && usesRepository(task);
 /** Whether it restores one file or folder. */
@@ -88,6 +89,7 @@ export const volumeJobs: Table<
     holds: (row) => (isHolding(row) ? holdKeys(row.set?.workload ?? null, [row.volume]) : []),
     torn: ({ isTorn, vm }) => (isTorn === true && vm !== undefined ? [vm.instance] : []),
   },
+  sums: { view: ({ order }) => order?.room ?? {} },
 };
 
 /** The open restore, rollback or clone that writes one of the instance's volumes. While there is one, the instance gets no placement. */

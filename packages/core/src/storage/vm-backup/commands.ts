@@ -19,11 +19,13 @@ const sourceFields = {
 export const restoreFields = { ...sourceFields, template: optional(Template) };
 /** `from`: the instance of which the backup was made. `definition`: the backup's. */
 export const restoreAsFields = { ...sourceFields, from: Instance, definition: WorkloadSpec, stopped: optional(Schema.Boolean) };
+export const drillFields = { backup: optional(BackupId) };
 export const openFields = { repository: Repository, tenant: optional(Name) };
 
-/** These three answer with `{job}`, the job on the volumes that does the work. */
+/** These four answer with `{job}`, the job on the volumes that does the work. */
 export const BackUpVm = defineCommand({ ...operator, type: "BackUpVm", id: Instance, fields: {} });
 export const RestoreVm = defineCommand({ ...operator, type: "RestoreVm", id: Instance, fields: restoreFields });
+export const DrillVm = defineCommand({ ...operator, type: "DrillVm", id: Instance, fields: drillFields });
 /** Its id is the name of the new workload. */
 export const RestoreVmAs = defineCommand({ ...operator, type: "RestoreVmAs", id: Name, fields: restoreAsFields });
 /** Declares a stopped workload, by whose volume `answer.volume` jobs can read a repository that no workload names. */

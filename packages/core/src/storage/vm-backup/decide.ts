@@ -21,6 +21,7 @@ import { declareWorkload } from "../../workloads/workload/decide.ts";
 import { WorkloadStopped } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { findJobsInTheWay } from "../backup/decide.ts";
+import { findDrillVolume, requestDrill } from "../backup/drills.ts";
 import { chosenNodeRefusal, quotaRefusal, queueRefusal, taskRefusal } from "../backup/request-refusals.ts";
 import { jobId } from "../backup/review.ts";
 import { hasData, listMachineDisks, machineTaskOf, vmBackupLevel, type MachineDisk } from "../backup/vm-backups.ts";
@@ -31,7 +32,7 @@ import type { JobTask, VmTask } from "../job/shapes.ts";
 import { parentOf } from "../job/state.ts";
 import { cloneSpec } from "../vm-snapshot/clone-spec.ts";
 import { volumes } from "../volume/state.ts";
-import { BackUpVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
+import { BackUpVm, DrillVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
 import { readerSpec, readerVolumeOf } from "./reader.ts";
 
 interface Subject {
@@ -43,6 +44,7 @@ interface Subject {
 
 export const vmBackupRules = [
   BackUpVm.decidedBy(withMachine(backUpMachine)),
+  DrillVm.decidedBy(withMachine(drillMachine)),
   RestoreVm.decidedBy(withMachine(restoreInPlace)),
   RestoreVmAs.decidedBy(withNewName(restoreAsNew)),
   OpenVmRepository.decidedBy(withNewName(openRepository)),
@@ -90,6 +92,25 @@ function backUpMachine(subject: Subject): Decision {
     disksRefusal(subject, disks, task) ??
     requestJob(subject.context, workload.row.spec, task, machineTaskOf(workload, slot, disks))
   );
+}
+
+function drillMachine({ world, context, workload, slot }: Subject, { backup }: typeof DrillVm.Type): Decision {
+  const { spec } = workload.row;
+  if (spec.template.vm?.engine !== "qemu")
+    return reject(
+      "conflict",
+      "only a machine under QEMU has drills",
+      `instead: aether workload restore ${workload.id} --as NAME`,
+    );
+  const volume = findDrillVolume(world, workload.id, slot);
+  if (volume === undefined) return reject("conflict", `${workload.id} has no volume, and so no backup`);
+  const task: JobTask = { kind: "drill" };
+  // A drill runs the machine, so the caller must be allowed to.
+  const refusal =
+    specRefusal(world, context.actor, spec) ?? taskRefusal(world, workload, volume, task) ?? queueRefusal(world, volume, task);
+  if (refusal !== null) return refusal;
+  const job = jobId(volume, context.bits);
+  return { events: requestDrill(world, job, backup, null), answer: { job } };
 }
 
 /** The machine keeps its list of volumes, so no volume is left unused. One that the backup lacks keeps its data. */

@@ -2,7 +2,9 @@ import * as Schema from "effect/Schema";
 import { consistency, named, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
-import { showCatalog } from "../backup/show.ts";
+import { JobShown } from "../backup/shapes.ts";
+import { showCatalog, showLastDrill } from "../backup/show.ts";
+import { catalogOf } from "../backup/state.ts";
 import { hasData, listMachineDisks } from "../backup/vm-backups.ts";
 import { Backup } from "../job/shapes.ts";
 import * as commands from "./commands.ts";
@@ -23,6 +25,9 @@ export const VmBackupsShown = named(
     /** Those that the cluster knows, oldest first. */
     backups: Schema.Array(Backup),
     nextBackupAt: Schema.NullOr(Schema.Number),
+    /** The newest drill that has passed or failed. */
+    lastDrill: Schema.NullOr(JobShown),
+    nextDrillAt: Schema.NullOr(Schema.Number),
     /** As in a volume's catalog. */
     problems: Schema.Array(Text),
   }),
@@ -62,6 +67,8 @@ export const vmBackupRoutes = routeGroup("vmBackups", "Backups and restores of w
         disks,
         backups: [...new Map(all.map((backup) => [backup.id, backup])).values()].toSorted((a, b) => a.at - b.at),
         nextBackupAt: catalogs.flatMap(({ nextBackupAt }) => nextBackupAt ?? [])[0] ?? null,
+        lastDrill: showLastDrill(world, disks),
+        nextDrillAt: disks.flatMap(({ volume }) => catalogOf(world, volume).next.drill?.at ?? [])[0] ?? null,
         problems: [...new Set(catalogs.flatMap(({ problems }) => problems))],
       };
     },
@@ -72,6 +79,14 @@ export const vmBackupRoutes = routeGroup("vmBackups", "Backups and restores of w
     summary: "Back up all disks of a machine at one moment",
     params: { instance: Text },
     command: (_world, { params }) => commands.BackUpVm.unparsed(params.instance, {}),
+  }),
+  drill: route({
+    ...write,
+    path: "/v1/vm-backups/{instance}/drill",
+    summary: "Boot a copy of a backup, without a network",
+    params: { instance: Text },
+    payload: Schema.Struct(commands.drillFields),
+    command: (_world, { params, payload }) => commands.DrillVm.unparsed(params.instance, payload),
   }),
   restore: route({
     ...write,

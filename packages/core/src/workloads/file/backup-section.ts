@@ -9,7 +9,7 @@ import type { Decoded } from "./schema.ts";
 const { keys } = backupSection;
 
 export function buildBackupPolicy(written: Decoded<typeof keys>, cronOf = (cron: string) => cron): BackupPolicy {
-  const { schedule, snapshot_schedule: snapshotSchedule, time_zone: timeZone = "UTC" } = written;
+  const { schedule, snapshot_schedule: snapshotSchedule, drill_schedule: drillSchedule, time_zone: timeZone = "UTC" } = written;
   const policy = storeKeys(keys, written) as Partial<BackupPolicy>;
   const repository: Partial<Repository> | undefined = policy.repository;
   return {
@@ -19,17 +19,19 @@ export function buildBackupPolicy(written: Decoded<typeof keys>, cronOf = (cron:
     ...(repository !== undefined && { repository: { location: "", ...repository } }),
     ...(schedule !== undefined && { schedule: normaliseSchedule(cronOf(schedule), timeZone) }),
     ...(snapshotSchedule !== undefined && { snapshotSchedule: normaliseSchedule(cronOf(snapshotSchedule), timeZone) }),
+    ...(drillSchedule !== undefined && { drillSchedule: normaliseSchedule(cronOf(drillSchedule), timeZone) }),
   };
 }
 
-/** A file has one `time_zone` for both schedules, so a schedule of another zone names that zone itself. */
+/** A file has one `time_zone` for all schedules, so a schedule of another zone names that zone itself. */
 export function loadBackupKeys(policy: BackupPolicy): Table {
-  const zone = (policy.schedule ?? policy.snapshotSchedule)?.timeZone;
+  const zone = (policy.schedule ?? policy.snapshotSchedule ?? policy.drillSchedule)?.timeZone;
   const scheduleText = ({ cron, timeZone }: Schedule): string => (timeZone === zone ? cron : `CRON_TZ=${timeZone} ${cron}`);
   return {
     ...loadKeys(keys, policy),
     schedule: policy.schedule && scheduleText(policy.schedule),
     snapshot_schedule: policy.snapshotSchedule && scheduleText(policy.snapshotSchedule),
+    drill_schedule: policy.drillSchedule && scheduleText(policy.drillSchedule),
     time_zone: zone,
   };
 }

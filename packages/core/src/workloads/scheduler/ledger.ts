@@ -13,6 +13,7 @@ import { jsonBytes } from "../spec/rules.ts";
 import type { Template } from "../spec/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Usage } from "./shapes.ts";
+import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 
 export interface Account {
@@ -33,12 +34,13 @@ export function reservationIn(world: World, template: Template): Reservation {
   return { ...own, diskBytes: assets.reduce((sum, bytes) => sum + bytes, own.diskBytes) };
 }
 
-/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. Successors hold room too. */
+/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. Successors and drills hold room too. */
 export function sumAccount(world: World, index: "node" | "tenant", key: string): Account {
   const placed = plus(plus(noReservation, world.sumBy(placements, index, key)), fromSums(world.sumBy(volumes, index, key)));
   const moving = index === "node" ? [world.sumBy(migrations, index, key), world.sumBy(volumeMigrations, index, key)] : [];
+  const drills = index === "node" ? [world.sumBy(volumeJobs, "view", key)] : [];
   const account = {
-    reserved: moving.reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
+    reserved: [...moving, ...drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
     instances: world.countBy(placements, index, key),
   };
   return world.by(successors, index, key).reduce((sum, { row }) => withSuccessor(world, sum, index, row), account);

@@ -1,35 +1,52 @@
 /** The rules of a backup policy that span fields. Paths name the keys of the file's `[backup]`. */
 import { parseSecretReference } from "../../config/references.ts";
-import { backendOf, type Repository } from "./backup.ts";
+import { backendOf, type BackupPolicy, type Repository } from "./backup.ts";
 import type { SpecFault } from "./rules.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
-import type { WorkloadSpec } from "./spec.ts";
+import type { Template, WorkloadSpec } from "./spec.ts";
 
 const fault = (key: string, message: string, hint: string): SpecFault => ({ path: ["backup", key], message, hint });
 
 export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<SpecFault> {
   if (backup === undefined) return;
-  const { repository, schedule, snapshotSchedule, before, after } = backup;
+  const { repository, schedule, snapshotSchedule, drillSchedule, drillCheck, before, after } = backup;
   const names = template.volumes.map(({ name }) => name);
   if (names.length === 0) yield { path: ["backup"], message: "there is no volume to back up", hint: "add one to [[volumes]]" };
   else if (backup.volumes?.some((name) => !names.includes(name)) === true)
     yield fault("volumes", "the workload has no such volume", `write some of ${names.join(", ")}`);
   for (const path of backup.exclude ?? []) yield* exclusionFaults(path, names, template.kind === "vm");
-  for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule })) {
+  for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule, drill_schedule: drillSchedule })) {
     const wrong = given && cronFault(given.cron);
     if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
     else if (given !== undefined && !isTimeZone(given.timeZone))
       yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
   }
-  for (const [key, words] of Object.entries({ before, after })) {
+  for (const [key, words] of Object.entries({ before, after, drill_check: drillCheck })) {
     if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
       yield fault(key, "a hook needs a command without NUL characters", "name a program");
   }
+  yield* drillFaults(backup, template);
   if (repository?.location === "")
     yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
   else if (repository !== undefined) yield* credentialFaults(repository);
   else if (schedule !== undefined)
     yield fault("repository", "scheduled backups need a repository", 'for example: repository = "/mnt/backups/web"');
+}
+
+function* drillFaults(backup: BackupPolicy, { vm }: Template): Iterable<SpecFault> {
+  const keys = {
+    drill_schedule: backup.drillSchedule,
+    drill_check: backup.drillCheck,
+    drill_console: backup.drillConsole,
+    drill_timeout: backup.drillTimeoutMs,
+  };
+  const [key] = Object.entries(keys).find(([, value]) => value !== undefined) ?? [];
+  if (key === undefined) return;
+  if (vm?.engine !== "qemu") yield fault(key, "only a virtual machine under QEMU has drills", `leave ${key} out`);
+  else if (backup.repository === undefined)
+    yield fault("repository", "drills need a repository", 'for example: repository = "/mnt/backups/web"');
+  else if (backup.drillConsole?.trim() === "")
+    yield fault("drill_console", "any guest would pass with a blank text", 'for example: drill_console = "login:"');
 }
 
 function* exclusionFaults(path: string, volumeNames: readonly string[], isMachine: boolean): Iterable<SpecFault> {

@@ -113,7 +113,7 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
   );
 }
 
-function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
+export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
   if (restorePlan === undefined) return "All that was written since then is lost.";
   const { replaces, whyNotKept } = restorePlan;
   const fate =

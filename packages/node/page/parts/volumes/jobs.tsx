@@ -24,7 +24,7 @@ export function useJobs(isWanted: (job: JobShown) => boolean, owner: string): Jo
 /** Those that run, with their progress. A failure that the catalog does not report stays here until the next job. */
 export function OpenJobs({ jobs }: Jobs) {
   const [last] = jobs;
-  const hasFailed = last?.state === "failed" && !["backup", "verify"].includes(last.task.kind);
+  const hasFailed = last?.state === "failed" && !["backup", "verify", "drill"].includes(last.task.kind);
   return (
     <div role="status">
       {hasFailed && <Callout tone="bad" text={`${taskText(last.task)} has failed: ${activityText(last)}`} />}

@@ -4,12 +4,13 @@ import type { VmSnapshotShown } from "@aether/core/internal/storage/vm-snapshot/
 import { useWorld } from "../../data/use-read.ts";
 import type { Slots } from "../../data/views.ts";
 import { aether } from "../../text/command.ts";
-import { snapshotNamePattern, timeName } from "../../text/volumes.ts";
+import { instancesWithDisks, snapshotNamePattern, timeName } from "../../text/volumes.ts";
 import { Action } from "../action.tsx";
 import { Card, Empty, Loaded, Time } from "../basics.tsx";
 import { Check, Field, Select, type Answers } from "../form.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
+import { CloneMachine } from "./clone-machine.tsx";
 import { OpenJobs, useJobs } from "./jobs.tsx";
 
 type Props = Slots["workload.cards"];
@@ -26,8 +27,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
     "workload",
   ]);
   const jobs = useJobs(({ task }) => "name" in task, name);
-  // A volume's id is WORKLOAD.SLOT.NAME.
-  const instances = [...new Set(volumes.flatMap(({ id }) => /^.+(?=\.)/.exec(id) ?? []))];
+  const instances = instancesWithDisks(volumes);
   const instanceOf = (answers: Answers): string => answers["instance"] ?? instances[0] ?? name;
   const take = (
     <Action
@@ -47,7 +47,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
     </Action>
   );
   return (
-    <Card title="Snapshots" tools={take}>
+    <Card title="Snapshots" tools={[take, <CloneMachine name={name} instances={instances} />]}>
       <OpenJobs jobs={jobs} />
       <Loaded read={read}>
         {({ snapshots }) => (

@@ -65,7 +65,7 @@ describe("role × route", () => {
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
         "tenants: list get; workloads: list usage get declare stop start restart recover remove " +
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
-        "vmBackups: get create restore restoreAs; volumeBackups: list get request jobs job cancel; " +
+        "vmBackups: get create drill restore restoreAs; volumeBackups: list get request jobs job cancel; " +
         "applicationBackups: list create restore accept jobs; services: list get; secrets: list get set offer remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy expire list get scale revert remove; scaling: get model; " +

@@ -47,6 +47,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   stakes: ["preview"],
   stops: ["stop", "start", "restart"].flatMap((verb) => [`${verb}Application`, `${verb}Service`, `${verb}Instance`]),
   tls: ["renew"],
+  vmBackups: ["create", "drill", "restore"],
   vmSnapshots: ["take", "remove", "revert", "clone"],
   volumeBackups: ["request", "cancel"],
   volumeMigrations: ["start"],

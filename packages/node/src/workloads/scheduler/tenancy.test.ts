@@ -109,6 +109,7 @@ describe("a tenant's people", () => {
       "volume-job": "web.0.data",
       "vm-snapshot": "web.0.one",
       BackUpVm: "web.0",
+      DrillVm: "web.0",
       RestoreVm: "web.0",
       BackUpApplication: "api",
       RestoreApplication: "api",

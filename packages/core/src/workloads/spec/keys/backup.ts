@@ -83,7 +83,7 @@ const backupKeys = {
     tenants: free,
   },
   time_zone: {
-    ...key(is.textValue(64), '"Europe/Berlin"', "UTC", "Of both schedules."),
+    ...key(is.textValue(64), '"Europe/Berlin"', "UTC", "Of all its schedules."),
     stored: partOf("schedule.timeZone"),
     tenants: free,
   },
@@ -172,6 +172,30 @@ const backupKeys = {
     ...key(is.whole(0, 100), "100", "`10`", "The share of the repository that is read back after each backup."),
     stored: field("verifyPercent", between(0, 100), { default: 10 }),
     tenants: free,
+  },
+  drill_schedule: {
+    ...key(is.schedule, '"0 5 * * 0"', "only by hand", "When a machine's newest backup is booted on trial, without a network."),
+    stored: convertedByCode("drillSchedule", optional(Schedule)),
+    tenants: free,
+    level: 7,
+  },
+  drill_check: {
+    ...key(is.command, '"pg_isready"', "the guest agent answers", "Runs in the guest of a drill, until it exits with 0."),
+    stored: field("drillCheck", optional(Words)),
+    tenants: free,
+    level: 7,
+  },
+  drill_console: {
+    ...key(is.textValue(200), '"login:"', "none", "A drill waits for this text on the serial console, and needs no guest agent."),
+    stored: field("drillConsole", optional(text(200))),
+    tenants: free,
+    level: 7,
+  },
+  drill_timeout: {
+    ...key(is.duration(1_000), '"30m"', "10 minutes", "From the start of the guest. Then the drill has failed."),
+    stored: field("drillTimeoutMs", optional(between(1_000, dayMs))),
+    tenants: free,
+    level: 7,
   },
 } satisfies WorkloadKeys;
 

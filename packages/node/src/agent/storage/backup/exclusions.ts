@@ -27,6 +27,8 @@ export function excludedIn({ tags }: Tagged): readonly string[] {
 
 /** The person has named a path that cannot be had. */
 export class NotInBackup extends Error {}
+/** A guest's disk cannot be read, or the node lacks a program for that. Neither is a fault of the backup. */
+export class Unreadable extends Error {}
 
 export function notInBackup(backup: Tagged, path: string): NotInBackup {
   const folder = excludedIn(backup).find((each) => each === path || isBelow(path, each));

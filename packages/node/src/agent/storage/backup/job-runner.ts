@@ -123,14 +123,14 @@ export class JobRunner {
     if (outcome.fault !== undefined) this.#ports.log.warn("volume-job-failed", { job: this.#id, why: outcome.fault });
   }
 
-  /** Only backups and verifications wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
+  /** Only backups, verifications and drills wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
   async #inTurn(slots: Slots): Promise<Outcome> {
     const { signal } = this.#ending;
     if (this.#order.set?.inStep === true) {
       this.#laterSlots = slots;
       return this.#attempts();
     }
-    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
+    if (!["backup", "verify", "drill"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
       return this.#attempts();
     const done: Outcome[] = [];
     const waiting = setTimeout(() => this.#reportProgress({ step: "waiting for other jobs of this node" }), 0);
@@ -162,7 +162,7 @@ export class JobRunner {
       delete job.outcome.fault;
       // A resumed job that is cancelled must still delete the snapshot of its earlier attempt. That also clears the attempt's unfinished
       // copies.
-      if (job.signal.aborted && job.isResumed && !["verify", "list", "read"].includes(job.order.task.kind))
+      if (job.signal.aborted && job.isResumed && !["verify", "list", "read", "drill"].includes(job.order.task.kind))
         await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
       job.signal.throwIfAborted();
       await this.#save({});
@@ -189,6 +189,8 @@ export class JobRunner {
     const ports = this.#ports;
     const order = this.#order;
     const signal = AbortSignal.any([this.#ending.signal, restart.signal]);
+    const secret = (reference: string): Promise<string> =>
+      resolveSecret({ dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant: order.tenant, signal }, reference);
     const on = (volume: JobVolume): VolumeAccess => ({
       driver: () => ports.driver(volume),
       notes: async () => new DataNotes(await this.#locate(volume)),
@@ -208,15 +210,12 @@ export class JobRunner {
       signal,
       isResumed: this.#record !== null,
       outcome: {},
+      secret,
       runFolder: () => makeRunFolder(this.#place),
       restic: (own = signal) =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
-          secret: (reference) =>
-            resolveSecret(
-              { dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant: order.tenant, signal },
-              reference,
-            ),
+          secret,
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(ports.folder.path, "restic-cache"),
           signal: own,
@@ -315,6 +314,8 @@ export class JobRunner {
 /** Undoes what an agent that died has left of the job. */
 async function undoAttempt(job: Job): Promise<void> {
   const { disks, vm, task } = job.order;
+  // A drill has not touched the machine. What it has left is removed when the agent starts.
+  if (task.kind === "drill") return;
   if (disks !== undefined) await undoVmAttempt(job);
   if (task.kind !== "backup") return;
   await (vm === undefined ? endLeftMachineCopy(job) : (await import("./machine/back-up.ts")).endLeftBackup(job));
@@ -324,6 +325,7 @@ async function carryOutOnMachine(job: Job): Promise<void> {
   const { task } = job.order;
   if (task.kind === "backup") return (await import("./machine/back-up.ts")).backUpMachine(job);
   if (task.kind === "restore") return (await import("./machine/restore.ts")).restoreMachine(job, task.from, task.backup);
+  if (task.kind === "drill") return (await import("./machine/drill.ts")).drillMachine(job, task.backup);
   return task.kind === "verify" ? verify(job, task.upkeep === true) : carryOutVmJob(job);
 }
 
@@ -348,7 +350,7 @@ async function carryOut(job: Job): Promise<void> {
     case "restore":
       return task.path === undefined ? restore(job, task.from, task.backup) : restorePath(job, task.from, task.backup, task.path);
     case "read":
-      return read(job, task.from, task.backup);
+      return read(job, task.from, task.backup, task.disk);
     case "empty":
       return empty(job);
     default:

@@ -44,6 +44,8 @@ export interface Job extends Instances, VolumeAccess {
   readonly on: (volume: JobVolume) => VolumeAccess;
   /** `signal` ends its commands too. */
   readonly restic: (signal?: AbortSignal) => Promise<Restic>;
+  /** The value of a reference to a secret. */
+  readonly secret: (reference: string) => Promise<string>;
   /** A task that has the volume. */
   readonly writer: () => Task | undefined;
   /** All of them. Only an application's volume has several. */

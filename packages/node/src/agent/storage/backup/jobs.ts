@@ -8,10 +8,12 @@ import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes"
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
 import { listNames } from "../drivers/epoch-mark.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Slots } from "../../workloads/tasks/slots.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 import { writtenBy } from "./job.ts";
 import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
+import { removeAllScratch } from "./machine/scratch.ts";
 
 const runningMax = 2;
 
@@ -27,6 +29,10 @@ export class VolumeJobs {
 
   /** A damaged record counts as none: the job begins again. */
   static async open(ports: JobPorts): Promise<VolumeJobs> {
+    // Their jobs begin again, or are gone. A copy that cannot be removed must not keep backups from running.
+    await removeAllScratch(ports.folder.path).catch((error: unknown) =>
+      ports.log.warn("volume-jobs-stuck", { why: reasonOf(error) }),
+    );
     const records = new Map<string, JobRecord>();
     for (const name of await listNames(join(ports.folder.path, jobsFolder))) {
       const record = name.endsWith(".json") && (await ports.folder.read<JobRecord>(join(jobsFolder, name)).catch(() => null));

@@ -1,12 +1,13 @@
-/** The job that serves a listing or a download of a backup's files. Nothing of them is stored on the node, or enters the log. */
+/** The job that serves a listing or a download of a backup's files. Nothing of them enters the log. */
 import { once } from "node:events";
 import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
 import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { findEntry, listEntries, withLastArgument, type Entry } from "./backup-files.ts";
-import { excludedIn, NotInBackup, notInBackup } from "./exclusions.ts";
+import { excludedIn, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
 import type { Job } from "./job.ts";
+import type { Reader } from "./reader.ts";
 import type { Restic } from "./restic.ts";
 import { findBackup, type Source } from "./restore.ts";
 
@@ -14,8 +15,32 @@ const notFoundCode = 3;
 /** A reader that takes nothing for so long, as one behind a pager, must not hold up backups. */
 const stalledMs = 300_000;
 
-export async function read(job: Job, from: string, backup: string): Promise<void> {
+/** What a reader is sent. `path` has no escapes. */
+type Sender = (action: Reader["request"]["action"], path: string, signal: AbortSignal) => AsyncIterable<Buffer | string>;
+
+/** With `disk`, the files are the guest's, on that disk of a machine's backup. */
+export async function read(job: Job, from: string, backup: string, disk: string | undefined): Promise<void> {
   const source = await findBackup(job, await job.restic(), from, backup);
+  if (disk !== undefined) return readGuestFiles(job, source, disk);
+  await serve(job, async function* (action, path, signal) {
+    const restic = await job.restic(signal);
+    yield* action === "download" ? archive(restic, source, path) : listing(restic, source, path, action === "list-all");
+  });
+}
+
+async function readGuestFiles(job: Job, source: Source, name: string): Promise<void> {
+  const { withDiskCopy } = await import("./machine/guest-files/disk-copy.ts");
+  const { listGuestFiles, packGuestFiles } = await import("./machine/guest-files/guest-files.ts");
+  await withDiskCopy(job, source.id, name, (disk) =>
+    serve(job, async function* (action, path, signal) {
+      if (path !== name && !isBelow(path, name)) throw new NotInBackup(`the path does not begin with the disk ${name}`);
+      if (action === "download") yield* packGuestFiles(disk, path, signal);
+      else for await (const entry of listGuestFiles(disk, path, action === "list-all", signal)) yield lineOf(describe(entry));
+    }),
+  );
+}
+
+async function serve(job: Job, sender: Sender): Promise<void> {
   const accepted = job.acceptReader();
   job.say({ step: awaitsReaderStep });
   const { request, output, signal: gone, finish } = await accepted;
@@ -26,11 +51,7 @@ export async function read(job: Job, from: string, backup: string): Promise<void
   async function* send(): AsyncGenerator<Buffer | string> {
     const path = parseBackupPath(request.path);
     if (path === null) throw new Error("the path leads out of the volume");
-    const restic = await job.restic(signal);
-    const isDownload = request.action === "download";
-    for await (const piece of isDownload
-      ? archive(restic, source, path)
-      : listing(restic, source, path, request.action === "list-all")) {
+    for await (const piece of sender(request.action, path, signal)) {
       timer.refresh();
       yield piece;
     }
@@ -41,15 +62,17 @@ export async function read(job: Job, from: string, backup: string): Promise<void
   } catch (error) {
     const reason = reasonOf(signal.aborted ? signal.reason : error);
     finish(error instanceof NotInBackup ? notFoundCode : 1, reason);
-    // A wrong path, or a reader that has had enough, is no fault of the job. The path stays out of the job's row.
-    if (!(error instanceof NotInBackup) && !gone.aborted) throw new Error(reason, { cause: error });
+    // A wrong path, a guest's unreadable disk, or a reader that has had enough, is no fault of the job. Paths stay out of the job's row.
+    if (!(error instanceof NotInBackup || error instanceof Unreadable) && !gone.aborted)
+      throw new Error(reason, { cause: error });
   } finally {
     clearTimeout(timer);
   }
 }
 
+const lineOf = (file: BackupFile): string => `${JSON.stringify(file)}\n`;
+
 async function* listing(restic: Restic, source: Source, path: string, isRecursive: boolean): AsyncGenerator<string> {
-  const lineOf = (file: BackupFile): string => `${JSON.stringify(file)}\n`;
   let isFound = path === "";
   // The backup of an empty volume holds a placeholder.
   for await (const entry of source.tags.has("empty") ? [] : listEntries(restic, source.id, path, isRecursive)) {
@@ -69,7 +92,7 @@ const describe = ({ path, type, bytes, mode, modifiedAt }: Entry): BackupFile =>
   type,
   bytes: type === "file" ? bytes : null,
   mode: mode.toString(8).padStart(3, "0"),
-  modifiedAt,
+  modifiedAt: modifiedAt === 0 ? null : modifiedAt,
 });
 
 /** As a copy from an instance: a file is one entry, and a folder is "./" and what is below it. */

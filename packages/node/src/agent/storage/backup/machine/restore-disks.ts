@@ -7,8 +7,7 @@ import { syncPaths } from "../../../workloads/runtime/host-files.ts";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { chunkBytes } from "../../../workloads/runtime/vm/backup-bitmaps.ts";
 import { slow, type Disk } from "../../drivers/content.ts";
-import { makeFolder } from "../../drivers/folder-content.ts";
-import { diskFile } from "../job.ts";
+import { diskFile, type Job } from "../job.ts";
 import type { Restic } from "../restic.ts";
 import { diskFolder, hashChunk, manifestFile, parseChunkPath, parseManifest, type Manifest, type StoredDisk } from "./format.ts";
 
@@ -27,14 +26,15 @@ const firmwareBytesMax = 64 * 2 ** 20;
 export const readManifest = async ({ restic, backup }: Pick<BackupSource, "restic" | "backup">): Promise<Manifest> =>
   parseManifest(await restic.run(["dump", "--no-lock", backup, `/${manifestFile}`]));
 
-/** Gives `folder` a child for each volume, with the sparse file disk.raw and the firmware's files, as in a volume of the driver `folder`. */
-export async function restoreDisks(source: BackupSource, folder: string): Promise<Manifest> {
-  const manifest = await readManifest(source);
-  for (const disk of manifest.disks) {
-    await makeFolder(join(folder, disk.name));
-    await restoreDisk(source, disk, { type: "folder", path: join(folder, disk.name) });
-  }
-  return manifest;
+/** An `onChunk` that reports the progress of restoring these disks. */
+export function countChunks({ say }: Pick<Job, "say">, step: string, disks: readonly StoredDisk[]): () => void {
+  const totalBytes = disks.reduce((sum, { chunks }) => sum + chunks * chunkBytes, 0);
+  let doneBytes = 0;
+  say({ step });
+  return () => {
+    doneBytes += chunkBytes;
+    say({ step, doneBytes, totalBytes });
+  };
 }
 
 /** `target` is an empty folder, or a device that reads as zeros. Rejects unless all chunks are there, each with its hash. */

@@ -3,7 +3,6 @@
  * and verified. After a crash all disks are restored again.
  */
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
-import { chunkBytes } from "../../../workloads/runtime/vm/backup-bitmaps.ts";
 import { refuseForeignData } from "../../drivers/data-notes.ts";
 import type { Job } from "../job.ts";
 import { keepReplacedData } from "../replaced-data.ts";
@@ -11,7 +10,7 @@ import { findBackup } from "../restore.ts";
 import { together, type Step } from "../vm-jobs.ts";
 import { listNamedVolumes, type NamedVolume } from "./capture.ts";
 import type { StoredDisk } from "./format.ts";
-import { readManifest, restoreDisk } from "./restore-disks.ts";
+import { countChunks, readManifest, restoreDisk } from "./restore-disks.ts";
 
 export async function restoreMachine(job: Job, from: string, named: string): Promise<void> {
   const { tenant, node } = job.order;
@@ -19,12 +18,11 @@ export async function restoreMachine(job: Job, from: string, named: string): Pro
   const { id: backup } = await findBackup(job, restic, from, named);
   const manifest = await readManifest({ restic, backup });
   const volumes = listNamedVolumes(job).map((volume) => ({ ...volume, stored: findStored(manifest.disks, volume) }));
-  const chunks = volumes.reduce((sum, { stored }) => sum + stored.chunks, 0);
-  let restored = 0;
-  const onChunk = (): void => {
-    restored += 1;
-    job.say({ step: "restoring and verifying", doneBytes: restored * chunkBytes, totalBytes: chunks * chunkBytes });
-  };
+  const onChunk = countChunks(
+    job,
+    "restoring and verifying",
+    volumes.map(({ stored }) => stored),
+  );
   const stage =
     (volume: (typeof volumes)[number]): Step =>
     async (meet) => {
@@ -48,7 +46,6 @@ export async function restoreMachine(job: Job, from: string, named: string): Pro
       );
       await notes.set("began", null);
     };
-  job.say({ step: "restoring and verifying" });
   await together(volumes.map(stage), async () => {
     await job.awaitSwap();
     for (const volume of volumes) {

@@ -228,7 +228,7 @@ async function prepareTap(task: Task, owner: number | undefined): Promise<string
 /** Exists while the engine is being configured. If an agent dies then, the next one finds it and kills the engine. */
 const unbootedMarker = ({ folder }: Task): string => join(folder, "unbooted");
 
-async function logTail({ folder }: Task): Promise<string> {
+export async function logTail({ folder }: Task): Promise<string> {
   const readTail = async (file: string) =>
     text(createReadStream(file, { start: Math.max(0, (await stat(file)).size - tailBytes) }));
   const tails = await Promise.all([`${logName}.1`, logName].map((name) => readTail(join(folder, name)).catch(() => "")));

@@ -41,12 +41,15 @@ export const qemuRuntime = (dataDir: string, launcher: Launcher): MachineRuntime
 
 export class Qemu implements Engine {
   readonly #dataDir: string;
+  readonly #network: "isolated" | undefined;
   /** By run folder: the last `openShell` in that machine's queue. */
   readonly #queues = new Map<string, Promise<unknown>>();
   #hasKvm: Promise<boolean> | undefined;
 
-  constructor(dataDir: string) {
+  /** `network` overrides the node's setting AETHER_VM_NETWORK. */
+  constructor(dataDir: string, network?: "isolated") {
     this.#dataDir = dataDir;
+    this.#network = network;
   }
 
   probe = (): Promise<string | null> => failureMessage(runTool(qemu, ["-action", "panic=exit-failure", "--version"]));
@@ -86,7 +89,7 @@ export class Qemu implements Engine {
     const hasKvm = await (this.#hasKvm ??= kvmWorks(this.#dataDir).finally(() => (this.#hasKvm = undefined)));
     const cpuKilohertz = 1000 * Number(/^cpu MHz\s*: (\d+)/m.exec(textIn("/proc/cpuinfo"))?.[1] ?? 2400);
     const uefi = await prepareUefi(task);
-    const network = process.env["AETHER_VM_NETWORK"];
+    const network = this.#network ?? process.env["AETHER_VM_NETWORK"];
     const host = { hasKvm, cpuKilohertz, tap, isIsolated: network === "isolated", isRelayed: network === "relayed", uefi };
     const loopback = relayedAddress(task, host);
     const forwards = portForwards(task).filter(({ protocol }) => protocol === "tcp");
