@@ -7,6 +7,8 @@ import { volumeBackupFailing } from "@aether/core/internal/storage/backup/condit
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
 import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
+import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
+import { RosterSet } from "@aether/core/internal/workloads/roster/events";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
 import { ask, report, shown } from "./testing/job-market.ts";
@@ -227,6 +229,36 @@ describe("the restore of an application", () => {
     else await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
     await site.pass(3_000);
     expect(site.running()).toBe(all);
+  });
+
+  it("keeps the schedule of the services that a failed swap has not touched", async () => {
+    const site = await deployed('schedule = "*/5 * * * *"');
+    await site.order("RestoreApplication", "shop", { service: "web", backup: await site.backUp() });
+    await site.reportAll(site.open("restore"), { staged: true });
+    await site.pass(2_000);
+    await site.reportAll(site.open("restore"), { outcome: { fault: "an I/O error" } });
+    await site.pass(300_000);
+    const backedUp = site.open("backup").map(({ row }) => row.volume);
+    expect([site.running(), backedUp.toSorted()]).toEqual(["db ×2", ["db.0.data", "db.0.wal", "db.1.data", "db.1.wal"]]);
+  });
+
+  it("starts a peer that had left its group, since the restored group counts on it", async () => {
+    const site = new Shop();
+    site.reportOf = () => ({ peerData: "data" });
+    await site.deploy(blueprint().replace("instances = 2", 'instances = 2\npeers = { join = "add", leave = "remove" }'));
+    await site.pass(20_000);
+    const backup = await site.backUp();
+    site.reportOf = () => ({ peerData: "data", phase: "starting" });
+    await site.pass(1_000);
+    const peers = [
+      { slot: 0, membership: "established", hasRun: true },
+      { slot: 1, membership: "outside", hasRun: false },
+    ] as const;
+    site.apply([RosterSet.of("db", { roster: { peers } })]);
+    await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
+    await site.pass(3_000);
+    const admissions = site.world.by(placements, "workload", "db").flatMap(({ row }) => (isActive(row) ? [row.admission] : []));
+    expect(admissions).toEqual([0, 1].map(() => ({ slots: [0, 1], isFounder: false })));
   });
 
   it("starts no instance after a recovery, which may have lost the order to swap", async () => {

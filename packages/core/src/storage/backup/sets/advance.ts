@@ -15,7 +15,10 @@
 import { generationId, generations } from "../../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
+import { RosterSet, type Peer } from "../../../workloads/roster/events.ts";
+import { rosters } from "../../../workloads/roster/state.ts";
 import { isResponding, usersOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
+import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobEnded, VolumeJobPassed, VolumeJobRequested } from "../../job/events.ts";
 import { faultCharsMax, followedFault } from "../../job/limits.ts";
 import type { SetStep } from "../../job/shapes.ts";
@@ -78,7 +81,24 @@ function advanceRestore(world: World, jobs: readonly VolumeJob[], swaps: Swaps):
   // While the swap would wait for a fence, the other instances may as well serve.
   if (passed === undefined) return jobs.some((job) => hasSilentUser(world, job)) ? [] : pass(jobs, "staged");
   if (jobs.some((job) => swaps.findObstacle(world, job) !== null)) return [];
-  return [...jobs.flatMap((job) => swaps.order(world, job)), ...pass(jobs, "stopped"), ...endEarlierHolds(world, jobs)];
+  const swapOrders = jobs.flatMap((job) => swaps.order(world, job));
+  return [...swapOrders, ...pass(jobs, "stopped"), ...endEarlierHolds(world, jobs), ...restoreRosters(world, jobs)];
+}
+
+/**
+ * The restored data is that of a group which had all these instances as members. One that has left since would wait for a person to
+ * empty it, or for a hook that needs the quorum which the others lack without it.
+ */
+function restoreRosters(world: World, jobs: readonly VolumeJob[]): Events {
+  return [...Map.groupBy(jobs, ({ row }) => row.set?.workload ?? "")].flatMap(([workload, own]) => {
+    const roster = world.get(rosters, workload)?.row;
+    if (roster === undefined) return [];
+    const slots = new Set(own.map(({ row }) => Number(slotOf(row.volume))));
+    const peers = roster.peers.map((peer): Peer =>
+      slots.has(peer.slot) ? { ...peer, membership: "established", hasRun: true } : peer,
+    );
+    return RosterSet.of(workload, { roster: { ...roster, peers } });
+  });
 }
 
 export const hasSilentUser = (world: World, { row }: VolumeJob): boolean =>

@@ -22,7 +22,7 @@ export function planDueBackup(world: World, volume: string, dueAt: number, now: 
   );
   if (members.every((member) => member.volume !== volume)) return { kind: "alone" };
   // A restore that has failed part-way has left data that is not worth a place among the kept backups.
-  if (findHoldOn(world, members) !== undefined) return { kind: "waits" };
+  if (findHoldOn(world, [{ volume }]) !== undefined) return { kind: "waits" };
   const hasGoneAhead = members.some((member) => (catalogOf(world, member.volume).next.backup?.at ?? dueAt) > dueAt);
   if (hasGoneAhead || explainUnfit(world, members) !== null) return { kind: "alone" };
 
@@ -31,6 +31,7 @@ export function planDueBackup(world: World, volume: string, dueAt: number, now: 
       .by(volumeJobs, "volume", member.volume)
       .some(({ row }) => isOpen(row) && row.dueAt !== null && row.task.kind === "backup");
   const isBusy = listOpenSetJobs(world, members).length > 0 || members.some(hasScheduledJob);
-  if (!isBusy) return { kind: "set", members };
-  return { kind: now < dueAt + patienceMs ? "waits" : "alone" };
+  if (isBusy) return { kind: now < dueAt + patienceMs ? "waits" : "alone" };
+  // The services that such a restore has not touched run on, and must not go without backups until a person comes.
+  return findHoldOn(world, members) === undefined ? { kind: "set", members } : { kind: "alone" };
 }
