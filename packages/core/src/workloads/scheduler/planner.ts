@@ -120,16 +120,16 @@ export class Planner {
   }
 
   planInstance(instance: Instance): void {
+    // An instance must not outlast its grant, whatever the budget or its peers say. Its placement may have an older template than the workload.
+    const ungranted = instance.active.filter(({ row }) => this.#accessRefusal(templateOf(this.#world, row)) !== null);
+    if (ungranted.length > 0) {
+      for (const placement of ungranted) this.events.push(stopOrder(placement, "unwanted"));
+      return;
+    }
     if (awaitsLeave(this.#world, this.#workload, instance)) return;
     // A workload wants no instances while it is stopped or removed, and a job wants none between its runs. One instance can be stopped too.
     if (!instance.inSpec || !wantsInstance(this.#workload.row, instance.slot)) {
       for (const placement of instance.active) this.events.push(stopOrder(placement, "unwanted"));
-      return;
-    }
-    // An instance must not outlast its grant, whatever the budget says. Its placement may have an older template than the workload.
-    const ungranted = instance.active.filter(({ row }) => this.#accessRefusal(templateOf(this.#world, row)) !== null);
-    if (ungranted.length > 0) {
-      for (const placement of ungranted) this.events.push(stopOrder(placement, "unwanted"));
       return;
     }
     const refusal = instance.finished === undefined ? this.#accessRefusal(this.#workload.row.spec.template) : null;

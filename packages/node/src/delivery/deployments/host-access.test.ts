@@ -67,6 +67,20 @@ describe("host access", () => {
     expect(site.running()).toBe("web-r1 ×1");
   });
 
+  it("stops also an instance whose hook leave never passes", async () => {
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 7 });
+    site.reportOf = () => ({ peerData: "none" });
+    grant("shop", "engine-socket");
+    await site.deploy(blueprint(`${socket}\ninstances = 2\npeers = { leave = "false" }`));
+    await site.pass(20_000);
+    await site.order("ScaleService", "web", { total: 1, cause: "a test" });
+    await site.pass(5_000);
+    expect(site.events("PlacementStopOrdered")).toEqual([]);
+    site.must("RevokeHostAccess", "shop", { access: ["engine-socket"] });
+    await site.pass(5_000);
+    expect(site.events("PlacementStopOrdered")).toHaveLength(2);
+  });
+
   it("follows a rename, and ends with the application", async () => {
     grant("shop", "engine-socket");
     await site.deploy(blueprint(socket));
