@@ -9,7 +9,7 @@
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../names/names.ts";
 import { holdsPrimaryRole } from "../placement/roles.ts";
-import type { Placement } from "../placement/state.ts";
+import { isUnready, type Placement } from "../placement/state.ts";
 import { hasCheck } from "../spec/checks.ts";
 import { findCarefulUpdate, type CarefulUpdate } from "./careful-update.ts";
 import { findCandidate, placementPresence } from "./eligibility.ts";
@@ -109,7 +109,7 @@ export class AvailabilityBudget {
   #findHold(placement: Placement, cause: TakeDownCause): Hold | undefined {
     const world = this.#world;
     const workload = this.#workload;
-    if (cause === "update" && this.#replacementsLeft <= 0)
+    if (cause === "update" && (this.#replacementsLeft <= 0 || this.#mayBeUnreadyByUpdate(placement)))
       return { by: "deployment", why: `the update of ${nameOf(world, workload)} waits; see: aether app status` };
     if (!isReady(world, placement)) return undefined;
     const floor = this.#floorFor(cause);
@@ -122,6 +122,18 @@ export class AvailabilityBudget {
     const isBehindOthers =
       holdsPrimaryRole(placement.row) && this.#instances.some((other) => this.#goesBeforePrimary(other, cause));
     return isBehindOthers ? { by: "primary", why: "it is the primary, and goes last" } : undefined;
+  }
+
+  /**
+   * An old member can turn unready because another is being replaced, as in an election, or because the new one harms it. It uses nothing
+   * of the budget then, so all would get the release before the first had passed. The row's last change stands for when it turned unready.
+   */
+  #mayBeUnreadyByUpdate({ row, at }: Placement): boolean {
+    const requestedAt = this.#careful?.requestedAt ?? Infinity;
+    if (at <= requestedAt || !isUnready(row) || (row.report?.state.restarts ?? 0) > 0) return false;
+    const isBeingReplaced = ({ placements: [newest] }: Instance): boolean =>
+      newest?.row.stop === "updated" || newest?.row.revision === this.#workload.row.revision;
+    return this.#unprovenCount > 0 || this.#downInstances.some(isBeingReplaced);
   }
 
   /** A restart or a way back takes one instance also where `min_available` is all of them. Otherwise a leaked secret could never be replaced. */

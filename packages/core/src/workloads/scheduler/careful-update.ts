@@ -21,6 +21,8 @@ export interface CarefulUpdate {
   readonly replacementsLeft: number;
   /** It brings a blueprint's release. A way back may go below `min_available` where that is all instances, or it could never begin. */
   readonly isNewRelease: boolean;
+  /** When the deployment was requested. Undefined on the way back. */
+  readonly requestedAt?: number;
 }
 
 /** Instances with `[peers]` form a group, also if they keep their data only in memory. */
@@ -41,7 +43,7 @@ export function findCarefulUpdate(world: World, workload: Workload, instances: r
   }
   const wanted = instances.filter(({ inSpec, slot }) => inSpec && wantsInstance(workload.row, slot));
   const replacementsLeft = countReplacementsLeft(world, workload, wanted, deployment);
-  return { healthyMs, replacementsLeft, isNewRelease: deployment.cause === "deploy" };
+  return { healthyMs, replacementsLeft, isNewRelease: deployment.cause === "deploy", requestedAt: deployment.requestedAt };
 }
 
 /** Whether the deployment's step has a gate that nobody has opened yet. */

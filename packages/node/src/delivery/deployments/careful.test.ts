@@ -100,6 +100,22 @@ describe("an update", () => {
     expect([site.deployment("db.2").state, site.releases(), site.stopped()]).toEqual(["rolled-back", "1 1 1", ["db.0", "db.0"]]);
   });
 
+  it.each(["is starting", "has yet to pass"])(
+    "replaces no old instance that turns unready while the new one %s",
+    async (stage) => {
+      const site = await Database.serving();
+      if (stage === "is starting") site.faults.set("0@2", { phase: "starting" });
+      await site.deploy(database(2));
+      await site.pass(5_000);
+      for (const slot of ["1", "2"]) site.faults.set(slot, unready);
+      await site.pass(10_000);
+      expect(site.releases()).toBe("2 1 1");
+      site.faults.clear();
+      await site.pass(200_000);
+      expect([site.deployment("db.2").state, site.releases()]).toEqual(["completed", "2 2 2"]);
+    },
+  );
+
   it("is rolled back at the first crash of an instance that had passed, beginning with that one, and as slowly", async () => {
     const site = await Database.serving('deployment.progress_deadline = "30s"', 4);
     await site.deploy(database(2, 'deployment.progress_deadline = "30s"', 4));
