@@ -58,7 +58,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
     const volume = `volumes = [{ name = "root", path = "/", size = "16MiB", location = "${storage}" }]`;
     await run("full", `kind = "vm"\nimage = "./writer.raw"\nmemory = "32MiB"\nstop = { grace = "1s" }\n${volume}`);
     expect(await aether("workload", "stop", "full")).toContain("warning: the power of full.0 was cut");
-    expect(await aether("workload", "history", "full")).toContain("had not shut down within its grace of 1s");
+    expect(await aether("workload", "history", "full")).toMatch(/power of full.0 was cut.*grace\s+of\s+1s/s);
     await aether("workload", "start", "full");
     // The next boot finds holes where it writes, and no room.
     const emptyAndFill =
@@ -66,7 +66,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
     await expect.poll(() => aether("logs", "full"), patience).toMatch(new RegExp(`\\.{${writes}}$`));
     execFileSync("sh", ["-ec", emptyAndFill], { cwd: storage, stdio: "pipe" });
     await operator.run("workload", "restart", "full", "--detach");
-    await expect.poll(() => aether("workload", "show", "full"), patience).toMatch(/degraded, 0 of 1.*its volume root is full/s);
+    await expect.poll(() => aether("workload", "show", "full"), patience).toMatch(/degraded, 0 of 1.*volume\s+root\s+is\s+full/s);
     await expect.poll(async () => (await operator.run("alert", "list")).stdout, patience).toContain("vm-paused");
     execFileSync("rm", [join(storage, "fill")]);
     await expect.poll(() => aether("logs", "full"), patience).toMatch(new RegExp(`[^E.]\\.{${writes}}$`));
