@@ -1,6 +1,7 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { findCause, leftOutText, partialHint, readSets, refreshSets, withTarget } from "./target.ts";
@@ -25,10 +26,11 @@ export const run = withTarget(async (target) => {
   shell.err(restoringText(sets, name));
 });
 
-function holdsText({ missing, oneMoment, obstacle }: SetShown): string {
+function holdsText({ missing, oneMoment, obstacle, madeFor }: SetShown): string {
   if (missing.length > 0)
     return `not whole: it lacks ${missing[0]}${missing.length > 1 ? ` and ${missing.length - 1} more` : ""}`;
   const moment = oneMoment ? "one moment" : "several moments";
+  if (madeFor !== undefined) return `${moment}, of the application ${printable(madeFor)}`;
   return obstacle === null ? moment : `${moment}, of another number of instances`;
 }
 

@@ -66,8 +66,7 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
   const at = call.text("at");
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
-  const pickWhole = ({ backups }: SetsShown) =>
-    backups.findLast((each) => each.missing.length === 0 && (named === undefined ? each.at <= until : each.id === named));
+  const pickWhole = ({ backups }: SetsShown) => findWhole(backups, named, until);
 
   // A new cluster knows no backup until its nodes have read the repository.
   const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : sets;
@@ -81,7 +80,15 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
   }
   refuseBy(found.obstacle);
   const holds = found.oneMoment ? "one moment" : "several moments";
-  return { source: { backup: found.id }, what: `backup ${found.id} of ${momentText(found.at)} (${holds})` };
+  const origin = found.madeFor === undefined ? "" : `, made for the application ${printable(found.madeFor)}`;
+  return { source: { backup: found.id }, what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})` };
+}
+
+/** Another application's data is taken only if a person names its backup. */
+export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
+  const whole = backups.filter(({ missing }) => missing.length === 0);
+  if (named !== undefined) return whole.find(({ id }) => id === named);
+  return whole.findLast(({ at, madeFor }) => at <= until && madeFor === undefined);
 }
 
 function chooseUndo({ name }: Target, { undo }: SetsShown): Choice {

@@ -14,7 +14,7 @@ import type { World } from "../../kernel/world.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
 import { snapshotsMax } from "../job/limits.ts";
-import type { Outcome, Snapshot } from "../job/shapes.ts";
+import type { Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
 import { isVmBackupJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
@@ -118,10 +118,14 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   if (backup === undefined) return events;
 
   const { addedBytes: _addedBytes, ...newBackup } = backup;
-  const label = job.set && { set: { id: job.set.id, instances: job.set.instances, inStep: job.set.inStep } };
+  const label = job.set && { set: labelOfSet(job.set) };
   events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label } }));
   // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.
   const isUpkeepQueued = jobsOf(world, volume).some(({ row }) => row.state === "queued" && "upkeep" in row.task);
   if (!isUpkeepQueued) events.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
   return events;
+}
+
+function labelOfSet({ id, instances, inStep, application }: SetLabel): SetLabel {
+  return { id, instances, inStep, ...(application !== undefined && { application }) };
 }

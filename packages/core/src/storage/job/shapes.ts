@@ -109,6 +109,8 @@ export const SetLabel = Schema.Struct({
   instances: Index,
   /** Whether the job passes each step together with the set's other such jobs. */
   inStep: Schema.Boolean,
+  /** Its application's name then. A new cluster may give the volume's id to another application. */
+  application: optional(text(64)),
 });
 export type SetLabel = typeof SetLabel.Type;
 

@@ -170,6 +170,14 @@ describe("the backup of an application", () => {
     expect(await site.finishUpkeep()).toEqual(new Map([["db.1.wal", [newest]]]));
   });
 
+  it("says which application it was made for, if the volume's id now belongs to another name", async () => {
+    const site = await deployed();
+    await site.backUp();
+    expect(site.sets().backups[0]?.madeFor).toBeUndefined();
+    site.must("RenameApplication", "shop", { to: "blog" });
+    expect(showSets(site.world, { application: "blog" }).backups).toMatchObject([{ madeFor: "shop" }]);
+  });
+
   it("is refused while a node is silent, and given up when one falls silent", async () => {
     const site = await deployed();
     await site.order("BackUpApplication", "shop");

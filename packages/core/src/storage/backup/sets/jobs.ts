@@ -13,7 +13,7 @@ import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob } 
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
-import { membersMax, type Member } from "./scope.ts";
+import { membersMax, scopeOfVolume, type Member } from "./scope.ts";
 
 export const setLevel = 7;
 
@@ -41,7 +41,8 @@ export function requestJob(
   dueAt: number | null,
 ): DomainEvent {
   const workload = isApplicationVolume(world, volume) ? {} : { workload: workloadOfVolume(world, volume) };
-  const set = { id, instances: owner?.instances ?? 0, inStep, ...workload };
+  const application = scopeOfVolume(world, volume)?.application;
+  const set = { id, instances: owner?.instances ?? 0, inStep, ...workload, ...(application !== undefined && { application }) };
   return VolumeJobRequested.of(`${volume}.${id}`, { task, tenant: specOfVolume(world, volume)?.tenant ?? null, dueAt, set });
 }
 

@@ -95,9 +95,11 @@ function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
   const { id, at, missing } = known;
   const backups = [...known.backups.values()];
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
+  const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && name !== scope.application);
   return {
     id,
     at,
+    ...(madeFor !== undefined && { madeFor }),
     bytes: backups.some(({ bytes }) => bytes === null) ? null : backups.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0),
     oneMoment: isAlone || backups.every(({ set }) => set?.inStep === true),
     volumes: Array.from(known.backups, ([volume, backup]) => ({ volume, backup: backup.id, consistency: backup.consistency })),

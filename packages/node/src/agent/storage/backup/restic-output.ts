@@ -48,13 +48,18 @@ export function storedIn(text: string): readonly Stored[] {
 export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
-export const setTags = (set: SetLabel | undefined): readonly string[] =>
-  set === undefined ? [] : [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`];
+export function setTags(set: SetLabel | undefined): readonly string[] {
+  if (set === undefined) return [];
+  const application = set.application === undefined ? [] : [`set-application=${set.application}`];
+  return [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`, ...application];
+}
 
 export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {
   const id = tags.get("set") ?? "";
   if (!/^[0-9a-f]{8}$/.test(id)) return {};
-  return { set: { id, instances: asCount(Number(tags.get("set-instances"))), inStep: tags.get("set-in-step") === "true" } };
+  const set = { id, instances: asCount(Number(tags.get("set-instances"))), inStep: tags.get("set-in-step") === "true" };
+  const application = tags.get("set-application") ?? "";
+  return { set: /^[a-z0-9-]{1,64}$/.test(application) ? { ...set, application } : set };
 }
 
 /**

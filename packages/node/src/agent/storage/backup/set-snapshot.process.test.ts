@@ -20,7 +20,7 @@ import { pathOf } from "./testing/servers.ts";
 /** One more than a node has slots. */
 const names = ["left", "middle", "right"];
 const patiently = { timeout: 60_000, interval: 20 };
-const set = { id: "5f3a9c1e", instances: 1, inStep: true };
+const set = { id: "5f3a9c1e", instances: 1, inStep: true, application: "shop" };
 
 async function startNode(maxPauseMs: number) {
   const folder = fs.mkdtempSync(join(tmpdir(), "aether-set-"));

@@ -1,0 +1,11 @@
+import { expect, it } from "vitest";
+import { findWhole } from "./restore.ts";
+
+const whole = { bytes: null, oneMoment: true, volumes: [], missing: [], obstacle: null };
+const own = { ...whole, id: "0000000a", at: 1 };
+const foreign = { ...whole, id: "0000000b", at: 2, madeFor: "shop" };
+
+it("takes another application's backup only by its id", () => {
+  expect(findWhole([own, foreign], undefined, Infinity)).toBe(own);
+  expect(findWhole([own, foreign], foreign.id, Infinity)).toBe(foreign);
+});
