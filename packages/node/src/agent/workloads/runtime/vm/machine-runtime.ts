@@ -200,7 +200,9 @@ export class MachineRuntime implements Runtime {
 
   async #whyPaused(task: Task): Promise<Pause | null> {
     const asked = this.#engine.whyPaused?.(this.#launcher.runFolder(task), AbortSignal.timeout(askAgainMs));
-    return (await asked?.catch(() => null)) ?? null;
+    const pause = (await asked?.catch(() => null)) ?? null;
+    // A guest arrives in the state that it had on its source. Nothing may continue it before the commit: the source may still run it.
+    return pause !== null && task.incoming !== undefined ? "migration" : pause;
   }
 
   async #awaitEngine(task: Task, runFolder: string): Promise<void> {
