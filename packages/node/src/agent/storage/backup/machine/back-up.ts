@@ -144,7 +144,7 @@ async function stageDisks(job: Job, { exports }: Captured, { tree, upload, signa
         job.outcome.readBytes += readBytes;
         job.say({ step: "reading the disks", doneBytes: passedBytes + offset, totalBytes });
         await tree.setChunk(name, offset, content);
-        if (tree.stagedBytes >= stagedBytesMax) await upload.storePart();
+        if (tree.stagedBytes >= stagedBytesMax) await upload.storePart(signal);
       }
       passedBytes += reader.sizeBytes;
     }

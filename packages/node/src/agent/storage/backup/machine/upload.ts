@@ -27,9 +27,9 @@ export class Upload {
     this.#parent = parent;
   }
 
-  /** Frees the room of the files that are staged. */
-  async storePart(): Promise<void> {
-    const { id } = await this.#store(partialHostOf(this.#job), []);
+  /** Frees the room of the files that are staged. QEMU's overlays grow meanwhile, so `signal` ends it when the node's disk runs short. */
+  async storePart(signal: AbortSignal): Promise<void> {
+    const { id } = await this.#store(partialHostOf(this.#job), [], signal);
     this.#parent = id;
     this.#partials.push(id);
     await this.#tree.releaseStaged();
@@ -43,7 +43,7 @@ export class Upload {
     return { ...stored, addedBytes: this.#addedBytes };
   }
 
-  async #store(host: string, ownTags: readonly string[]): Promise<{ id: string; bytes: number }> {
+  async #store(host: string, ownTags: readonly string[], signal?: AbortSignal): Promise<{ id: string; bytes: number }> {
     const job = this.#job;
     const tags = [`cluster=${job.order.cluster}`, `job=${job.id}`, ...ownTags].flatMap((tag) => ["--tag", tag]);
     const parent = this.#parent === undefined ? ["--force"] : ["--parent", this.#parent, "--ignore-inode", "--ignore-ctime"];
@@ -56,15 +56,18 @@ export class Upload {
     };
     job.say({ step: "backing up" });
     await this.#tree.complete();
+    const uploader = signal === undefined ? this.#restic : await job.restic(signal);
     const words = ["backup", "--json", "--host", host, "--time", timeText(job.order.at), ...tags, ...parent, "."];
     try {
-      await this.#restic.run(words, { through: ['cd -- "$0" && exec "$@"', this.#tree.folder], onLine });
+      await uploader.run(words, { through: ['cd -- "$0" && exec "$@"', this.#tree.folder], onLine });
       const id = shortId(summary["snapshot_id"]);
       if (id === undefined) throw new Error("restic has named no backup");
       await this.#verifyPlaceholders(id);
       this.#addedBytes += asCount(summary["data_added"]);
       return { id, bytes: asCount(summary["total_bytes_processed"]) };
     } catch (error) {
+      // The overlays must not wait for a slow repository. The next backup forgets the parts.
+      signal?.throwIfAborted();
       await forgetAttempts(job, this.#restic).catch((failure: unknown) => {
         // A snapshot that is known to be wrong must not stay unnoticed.
         if (error instanceof UnusableParent || isIncomplete(error)) throw failure;
