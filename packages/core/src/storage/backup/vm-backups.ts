@@ -8,6 +8,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
 import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { firmwarePath } from "../../workloads/spec/firmware.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isReader, isShared, slotOf, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { WorkloadDeclared, WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
@@ -18,6 +19,7 @@ import type { Outcome, VmTask } from "../job/shapes.ts";
 import { isVmBackupJob, parentOf, volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { VmRevertEnded } from "../vm-snapshot/events.ts";
 import { vmSnapshots } from "../vm-snapshot/state.ts";
+import { entryOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
 import { catalogOf } from "./state.ts";
@@ -65,15 +67,22 @@ export function planScheduledBackup(world: World, jobId: string, dueAt: number):
   if (workload?.row.spec.template.kind !== "vm" || featureLevelOf(world) < vmBackupLevel) return undefined;
   const slot = slotOf(volume);
   const { spec } = asRunning(world, workload, slot).row;
-  const disks = listMachineDisks(workload.id, slot, spec).filter(
-    (disk) => hasData(world, disk) && spec.backup?.volumes?.includes(disk.name) !== false,
-  );
-  const first = disks[0]?.volume ?? "";
+  const disks = listMachineDisks(workload.id, slot, spec).filter((disk) => hasData(world, disk) && isScheduled(spec, disk));
+  // A disk that a waiting update drops has no due times any more.
+  const first = disks.find((disk) => entryOfVolume(world, disk.volume) !== undefined)?.volume ?? "";
   const isAgentTooOld = agentLevelOf(world, world.get(volumes, first)?.row.node ?? "") < vmBackupLevel;
   if (isAgentTooOld || !disks.some((disk) => disk.volume === volume)) return undefined;
   if (volume !== first) return [];
-  const vm = machineTaskOf(workload, slot, disks);
+  const ownFirst = disks.toSorted((a, b) => Number(b.volume === volume) - Number(a.volume === volume));
+  const vm = machineTaskOf(workload, slot, ownFirst);
   return [VolumeJobRequested.of(jobId, { task: { kind: "backup" }, tenant: spec.tenant ?? null, dueAt, vm })];
+}
+
+/** The firmware's volume goes with the root disk. No file names it, and an encrypted root disk may not open without its TPM. */
+function isScheduled({ backup, template }: WorkloadSpec, disk: MachineDisk): boolean {
+  const isNamed = (name = ""): boolean => backup?.volumes?.includes(name) !== false;
+  const nameAt = (path: string) => template.volumes.find((entry) => entry.path === path)?.name;
+  return isNamed(disk.name) || (disk.name === nameAt(firmwarePath) && isNamed(nameAt("/")));
 }
 
 export function findOldAgentFault(world: World, job: VolumeJobRow, node: string): string | null {

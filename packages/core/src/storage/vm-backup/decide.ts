@@ -14,8 +14,10 @@ import type { World } from "../../kernel/world.ts";
 import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
 import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
 import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { declareWorkload } from "../../workloads/workload/decide.ts";
 import { WorkloadStopped } from "../../workloads/workload/events.ts";
@@ -120,7 +122,7 @@ function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decis
   const disks = chooseDisks(workload.id, slot, spec, command.names);
   if ("rejected" in disks) return disks;
   const task = restoreTask(command.id, command);
-  const refusal = disksRefusal(subject, disks, task);
+  const refusal = disksRefusal(subject, disks, task) ?? separationRefusal(subject, disks, command.node);
   if (refusal !== null) return refusal;
 
   const restored = command.template && { ...command.template, volumes: spec.template.volumes };
@@ -131,6 +133,25 @@ function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decis
   const vm = { ...machineTaskOf(workload, slot, disks), ...(changesDefinition && { template }) };
   const inTheWay = findJobsInTheWay(world, vm.disks[0] ?? "", task).map(({ id }) => VolumeJobCancelOrdered.of(id, {}));
   return requestJob(context, spec, task, vm, inTheWay);
+}
+
+/** A machine whose disks are on two nodes starts on neither. One whose node is lost does not run anyway, and may get back what there is. */
+function separationRefusal(
+  { world, workload, slot }: Subject,
+  restored: readonly MachineDisk[],
+  node: string | undefined,
+): Rejection | null {
+  for (const { volume } of node === undefined ? [] : listMachineDisks(workload.id, slot, workload.row.spec)) {
+    const row = world.get(volumes, volume)?.row;
+    if (row?.wanted !== "kept" || restored.some((disk) => disk.volume === volume)) continue;
+    if (row.node === node || isShared(row.driver) || !isResponding(world, row.node)) continue;
+    return reject(
+      "conflict",
+      `the backup lacks ${volume}, which stays on ${row.node}, so the machine could not start on ${node}`,
+      "leave out --node and migrate the machine afterwards, or restore it with --as NAME",
+    );
+  }
+  return null;
 }
 
 function definitionRefusal({ world, context, workload }: Subject, template: Template): Rejection | null {

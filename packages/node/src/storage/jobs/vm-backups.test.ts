@@ -8,6 +8,7 @@ import { volumes } from "@aether/core/internal/storage/volume/state";
 import { machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import type { BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { firmwareVolumes } from "@aether/core/internal/workloads/spec/firmware";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -84,6 +85,28 @@ describe("a machine's backup", () => {
     expect([...m.world.all(volumeJobs)].map(({ row }) => row.vm?.disks)).toEqual(expected);
   });
 
+  it.for([
+    ["root", ["root", "firmware"]],
+    ["data", ["data"]],
+  ] as const)("by a schedule for %s has the firmware's state only with the root disk", async ([name, expected]) => {
+    const m = cluster();
+    const machine = { vm: { ...machineTemplate.vm!, firmware: "uefi" }, volumes: [root, data] } as const;
+    const template = { ...machine, volumes: [root, data, ...firmwareVolumes(machine)] };
+    await m.runMachine("pc", { backup: { ...policy, schedule: everyMinute, volumes: [name] } }, template);
+    await m.pass(61_000);
+    expect([...m.world.all(volumeJobs)].map(({ row }) => row.vm?.names)).toEqual([expected]);
+  });
+
+  it("by a schedule goes on while an update that drops the first disk waits", async () => {
+    const m = cluster();
+    await m.runMachine("pc", { backup: { ...policy, schedule: everyMinute } }, { volumes: [data, root] });
+    const { spec } = m.show("pc");
+    const next = { ...spec, template: { ...spec.template, volumes: [root] } };
+    await m.order("DeclareWorkload", "pc", { spec: next, atNextRestart: true, confirmVolumes: ["pc.0.data"] });
+    await m.pass(61_000);
+    expect(ordered(m).map(({ row }) => row.vm?.disks)).toEqual([disks]);
+  });
+
   it("fails on an older agent, and needs a repository and a machine", async () => {
     const m = await running({}, 6);
     await m.order("BackUpVm", "pc.0");
@@ -117,6 +140,15 @@ describe("a restore in place", () => {
     await answer(m, { outcome: {} }, "a2");
     await m.pass(2_000);
     expect([disks.map((disk) => m.world.get(volumes, disk)?.row.node), liveOn(m)]).toEqual([["a2", "a2"], ["a2"]]);
+  });
+
+  it("is refused on another node if the backup lacks a disk, because the machine could start on neither", async () => {
+    const m = await running();
+    m.add("a2");
+    m.reportAgent("a2", { level: 7 });
+    expect(refusal(m, "RestoreVm", "pc.0", { backup, names: ["root"], node: "a2" })).toContain("pc.0.data, which stays on a1");
+    await m.order("RestoreVm", "pc.0", { backup, names: ["root"], node: "a1" });
+    expect(openJob(m).row.vm?.names).toEqual(["root"]);
   });
 
   it.for(["restored again", "cancelled"])("that fails in the swap keeps the machine off until it is %s", async (way) => {
