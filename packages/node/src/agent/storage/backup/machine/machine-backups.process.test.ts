@@ -1,5 +1,5 @@
 /** What the backup of a whole machine holds and reads, with the real restic and QEMU. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
@@ -178,6 +178,19 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-nbd"))("a machine's b
     expect([...(await tracked.inspect()).changedBytes.keys()]).toEqual(["replica"]);
   });
 
+  it("is read from its drivers' snapshots if the engine is not QEMU, and leaves none", async () => {
+    const machine = await runningMachine();
+    const { task } = machine.instance()!;
+    await machine.stop("SIGTERM");
+    const engine = spawn("sleep", ["600"], { detached: true });
+    onTestFinished(() => void engine.kill("SIGKILL"));
+    const template = { ...task.template, vm: { ...task.template.vm!, engine: "firecracker" } } as const;
+    const setting = { ...machine.withoutMachine, instance: () => ({ task: { ...task, template }, pid: engine.pid }) };
+    const { backup, capture } = await startJob(setting, { kind: "backup" }, machine.orderOf()).outcome;
+    expect([capture?.consistency, await machine.driver.listSnapshots("pc.0.data")]).toEqual(["crash", []]);
+    await expectRestore(machine, backup?.id ?? "");
+  });
+
   it("loses no change by a backup that fails, or whose agent dies", async () => {
     const machine = await runningMachine();
     await backUp(machine);
@@ -235,6 +248,18 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-nbd"))("a machine's b
     expect(await list("pc.0.data", null)).toMatchObject({ backups: [{ id }], others: ["pc.0.root"] });
     expect(await list(allDisksOf("other.0"), null)).toEqual({ backups: [], others: [allDisksOf("pc.0")] });
     expect(await list("pc.0.data", "acme")).toEqual({ backups: [], others: [] });
+  });
+
+  it("can be restored with restic and dd alone, as the manual says", async () => {
+    const machine = await runningMachine();
+    await backUp(machine);
+    await machine.write("root", "write -P 7 41M 1k");
+    const { id } = await backUp(machine);
+    const manual = fs.readFileSync(join(import.meta.dirname, "../../../../../../../docs/guides/workloads/vm-backups.md"), "utf8");
+    const script = /restic restore ID[^`]*/.exec(manual)?.[0].replace("ID", id).replace("BYTES", String(sizeBytes)) ?? "false";
+    const repository = { RESTIC_REPOSITORY: "repository", RESTIC_PASSWORD: "password", RESTIC_CACHE_DIR: "cache" };
+    execFileSync("sh", ["-ec", script], { cwd: machine.folder, env: { ...process.env, ...repository }, stdio: "pipe" });
+    expect((await readDisks(machine))[0]?.equals(fs.readFileSync(join(machine.folder, "root.raw")))).toBe(true);
   });
 
   it("changes no disk if the last one is damaged", async () => {
