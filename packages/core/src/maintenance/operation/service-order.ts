@@ -3,8 +3,8 @@ import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
-import { minAvailableText } from "../../workloads/scheduler/availability-budget.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
+import { countReady, explainShortfall } from "../../workloads/scheduler/availability-budget.ts";
+import { isReady, listInstances } from "../../workloads/scheduler/instances.ts";
 import { minAvailableOf } from "../../workloads/scheduler/stopped-instances.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Conflict } from "./kind.ts";
@@ -19,14 +19,12 @@ export const availabilityConflict =
     const exclusive = world.by(placements, "exclusive", node).filter((placement) => isReady(world, placement));
     for (const [name, here] of Map.groupBy(exclusive, ({ row }) => row.workload)) {
       const workload = world.get(workloads, name);
-      const minAvailable = workload === undefined ? 0 : minAvailableOf(world, workload);
-      if (workload === undefined || minAvailable === 0) continue;
+      if (workload === undefined || minAvailableOf(world, workload) === 0) continue;
       // Instances that can run elsewhere move one at a time, after those that stay down.
       const tiedCount = here.filter(({ row }) => row.stay === true || isTiedByData(world, row)).length;
       const downCount = Math.min(here.length, tiedCount + 1);
-      const ready = world.by(placements, "workload", name).filter((each) => isReady(world, each) && !busy.has(each.row.node));
-      if (ready.length - downCount < minAvailable)
-        return minAvailableText(world, workload, Math.max(0, ready.length - downCount));
+      const shortfall = explainShortfall(world, workload, countReady(world, listInstances(world, workload), busy) - downCount);
+      if (shortfall !== null) return shortfall;
     }
     return null;
   };

@@ -61,11 +61,13 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
       ...pending.avoid,
       ...pending.needs,
       hasDisks && pending.slot,
+      pending.keptRelease?.row.revision,
     ].join();
     if (hopeless.has(likeness) && !listed.has(pending)) break;
-    const failure = hopeless.has(likeness) ? null : auction.place(pending, lot.patient);
+    const ownAuction = auction.forRelease(pending.keptRelease);
+    const failure = hopeless.has(likeness) ? null : ownAuction.place(pending, lot.patient);
     if (failure === null) continue;
-    const preemption = auction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));
+    const preemption = ownAuction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));
     if (preemption === null) hopeless.add(likeness);
     else tallies.add(preemption, 0);
     if (counted.has(pending.node)) continue;

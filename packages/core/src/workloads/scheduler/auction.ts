@@ -83,7 +83,7 @@ export class WorkloadAuction {
   readonly #sharedField: Field;
   readonly #awards: Awards;
 
-  constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
+  constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection, spread?: Spread) {
     const { world } = batch;
     const { spec } = workload.row;
     this.#batch = batch;
@@ -95,13 +95,18 @@ export class WorkloadAuction {
     this.#fixedPorts = fixedPortKeys(spec.template.ports);
     // For the spread, an instance counts where it is going to be: on its successor's node, or else on that of its newest active placement.
     const positions = instances.flatMap((instance) => findSuccessor(world, workload, instance) ?? instance.active[0] ?? []);
-    this.#spread = new Spread(world, spec.spread?.by, positions);
+    this.#spread = spread ?? new Spread(world, spec.spread?.by, positions);
     this.#compareBids = bidOrder(workload.id);
     this.#selection = selection;
     this.#awards = new Awards(batch, workload, this.#reservation, this.#fixedPorts);
     // Workloads with the same constraints and needs share one field.
     const likeness = JSON.stringify([spec.constraints, this.#needs]);
     this.#sharedField = batch.sharedField(selection, likeness, () => this.#buildField(selection, this.#needs));
+  }
+
+  /** The auction for an instance that is to run an earlier revision. Both auctions count the same siblings. */
+  forRelease(release: Workload | undefined): WorkloadAuction {
+    return release === undefined ? this : new WorkloadAuction(this.#batch, release, [], this.#selection, this.#spread);
   }
 
   /**

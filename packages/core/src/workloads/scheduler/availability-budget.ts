@@ -9,7 +9,7 @@
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../names/names.ts";
 import { holdsPrimaryRole } from "../placement/roles.ts";
-import { isUnready, type Placement } from "../placement/state.ts";
+import type { Placement } from "../placement/state.ts";
 import { hasCheck } from "../spec/checks.ts";
 import { findCarefulUpdate, type CarefulUpdate } from "./careful-update.ts";
 import { findCandidate, placementPresence } from "./eligibility.ts";
@@ -67,7 +67,7 @@ export class AvailabilityBudget {
     this.#takeDownsLeft = type === "job" ? Infinity : maxUnavailable - this.#downInstances.length - provenTimes.length;
     this.#replacementsLeft = this.#careful?.replacementsLeft ?? Infinity;
     this.#surgeLeft = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
-    this.#readyCount = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
+    this.#readyCount = countReady(world, instances);
   }
 
   /** Whether the budget allows a further take-down, which would leave no instance ready, or fewer than `min_available`. */
@@ -112,9 +112,8 @@ export class AvailabilityBudget {
     if (cause === "update" && (this.#replacementsLeft <= 0 || this.#mayBeUnreadyByUpdate(placement)))
       return { by: "deployment", why: `the update of ${nameOf(world, workload)} waits; see: aether app status` };
     if (!isReady(world, placement)) return undefined;
-    const floor = this.#floorFor(cause);
-    const provenLeft = Math.max(0, this.#readyCount - this.#unprovenCount - 1);
-    if (provenLeft < floor) return { by: "min-available", why: minAvailableText(world, workload, provenLeft) };
+    const shortfall = explainShortfall(world, workload, this.#readyCount - this.#unprovenCount - 1, this.#floorFor(cause));
+    if (shortfall !== null) return { by: "min-available", why: shortfall };
     if (this.#takeDownsLeft <= 0 && !(cause === "move" && this.#mayMoveBeyondBudget(placement))) {
       const why = `${nameOf(world, workload)} has max_unavailable = ${workload.row.spec.maxUnavailable}, and so many are down`;
       return { by: "max-unavailable", why };
@@ -127,10 +126,12 @@ export class AvailabilityBudget {
   /**
    * An old member can turn unready because another is being replaced, as in an election, or because the new one harms it. It uses nothing
    * of the budget then, so all would get the release before the first had passed. The row's last change stands for when it turned unready.
+   * The same holds for one that has been placed again with its old release, and is starting.
    */
-  #mayBeUnreadyByUpdate({ row, at }: Placement): boolean {
+  #mayBeUnreadyByUpdate(placement: Placement): boolean {
+    const { row, at } = placement;
     const requestedAt = this.#careful?.requestedAt ?? Infinity;
-    if (at <= requestedAt || !isUnready(row) || (row.report?.state.restarts ?? 0) > 0) return false;
+    if (at <= requestedAt || isReady(this.#world, placement) || (row.report?.state.restarts ?? 0) > 0) return false;
     const isBeingReplaced = ({ placements: [newest] }: Instance): boolean =>
       newest?.row.stop === "updated" || newest?.row.revision === this.#workload.row.revision;
     return this.#unprovenCount > 0 || this.#downInstances.some(isBeingReplaced);
@@ -161,9 +162,26 @@ export class AvailabilityBudget {
 
 const nameOf = (world: World, { id, row }: Workload): string => fullNameOf(world, row.spec.service ?? id);
 
-/** `readyLeft`: how many instances would be ready after the take-down that is refused. */
-export const minAvailableText = (world: World, workload: Workload, readyLeft: number): string =>
-  `${nameOf(world, workload)} has min_available = ${minAvailableOf(world, workload)}, and would be left with ${readyLeft} ready`;
+/**
+ * The one rule of `min_available`, for the scheduler and for the operations that drain nodes: why a take-down that would leave `readyLeft`
+ * instances ready must wait, or null.
+ */
+export function explainShortfall(
+  world: World,
+  workload: Workload,
+  readyLeft: number,
+  floor = minAvailableOf(world, workload),
+): string | null {
+  const left = Math.max(0, readyLeft);
+  if (left >= floor) return null;
+  return `${nameOf(world, workload)} has min_available = ${minAvailableOf(world, workload)}, and would be left with ${left} ready`;
+}
+
+/** An instance with two placements counts once. `busyNodes` are about to be drained, so their placements do not count. */
+export const countReady = (world: World, instances: readonly Instance[], busyNodes?: ReadonlySet<string>): number =>
+  instances.filter(
+    ({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each) && busyNodes?.has(each.row.node) !== true),
+  ).length;
 
 /**
  * Whether the instance should be ready, and is not. An instance that never had a node does not count, nor does one that is bound to a node

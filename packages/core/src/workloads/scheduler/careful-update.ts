@@ -23,6 +23,8 @@ export interface CarefulUpdate {
   readonly isNewRelease: boolean;
   /** When the deployment was requested. Undefined on the way back. */
   readonly requestedAt?: number;
+  /** The deployment is paused, or waits at its gate. */
+  readonly isWaiting: boolean;
 }
 
 /** Instances with `[peers]` form a group, also if they keep their data only in memory. */
@@ -39,11 +41,12 @@ export function findCarefulUpdate(world: World, workload: Workload, instances: r
     // The workload gets the stable template back only an entry after the rollback has begun. No instance may get the other one meanwhile.
     const { spec, earlier } = workload.row;
     const isTakenBack = earlier.length > 0 && !isSameJson(spec.template, service.row.stable?.spec.template ?? null);
-    return { healthyMs, replacementsLeft: isTakenBack ? 0 : Infinity, isNewRelease: false };
+    return { healthyMs, replacementsLeft: isTakenBack ? 0 : Infinity, isNewRelease: false, isWaiting: false };
   }
   const wanted = instances.filter(({ inSpec, slot }) => inSpec && wantsInstance(workload.row, slot));
   const replacementsLeft = countReplacementsLeft(world, workload, wanted, deployment);
-  return { healthyMs, replacementsLeft, isNewRelease: deployment.cause === "deploy", requestedAt: deployment.requestedAt };
+  const { cause, requestedAt, state } = deployment;
+  return { healthyMs, replacementsLeft, isNewRelease: cause === "deploy", requestedAt, isWaiting: state === "waiting" };
 }
 
 /** Whether the deployment's step has a gate that nobody has opened yet. */

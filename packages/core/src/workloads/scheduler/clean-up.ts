@@ -22,6 +22,7 @@ export function cleanUp(
   { id, row }: Workload,
   instances: readonly Instance[],
   now: number,
+  keptReleases: readonly Workload[] = [],
 ): readonly DomainEvent[] {
   const isPurged = row.wanted === "purged";
   const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
@@ -34,7 +35,7 @@ export function cleanUp(
 
   const revisions = row.earlier
     .map(({ revision }) => revision)
-    .filter((revision) => live.every((each) => each.row.revision !== revision));
+    .filter((revision) => [...live, ...keptReleases].every((each) => each.row.revision !== revision));
   if (revisions.length > 0) events.push(WorkloadRevisionsDropped.of(id, { revisions }));
 
   const data = world.by(volumes, "workload", id);

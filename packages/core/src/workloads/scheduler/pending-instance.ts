@@ -47,6 +47,8 @@ export interface PendingInstance {
   readonly held?: Successor;
   /** The instances that will have to follow it to its node, because they share its volumes. It is among them. */
   readonly group?: Group;
+  /** The workload with the earlier revision that the instance is to run again (kept-release.ts). */
+  readonly keptRelease?: Workload;
 }
 
 /** What the ledger has reserved for the instance itself. That room counts as free in its auction, and its node is asked first. */

@@ -76,9 +76,10 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   // `planNics` keeps the addresses of bridged machines, `advanceRun` begins and ends the runs of a job, and `cleanUp` ends the
   // placements of fenced and removed nodes, and removes rows that are no longer needed.
   const nics = planNics(world, workload, instances, now);
+  const removals = cleanUp(world, workload, instances, now, [...planner.keptReleases.values()]);
   return {
     instances,
-    events: [...nics.events, ...events, ...advanceRun(workload, instances, now), ...cleanUp(world, workload, instances, now)],
+    events: [...nics.events, ...events, ...advanceRun(workload, instances, now), ...removals],
     afterDrain,
     vacancies,
     departures,

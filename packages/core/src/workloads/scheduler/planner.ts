@@ -18,7 +18,6 @@
  * A *successor* is a node that holds room for an instance, and loads its inputs, before the instance stops (succession.ts).
  */
 import { auctions } from "../auction/state.ts";
-import { isInherited } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { isVacating } from "../../maintenance/rollout/state.ts";
@@ -33,12 +32,13 @@ import {
 import { isServing, type Placement } from "../placement/state.ts";
 import { stemsOf } from "../spec/storage.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
-import { volumes, volumesOf } from "../../storage/volume/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import type { Successor } from "../successor/state.ts";
 import { wantsInstance } from "../workload/state.ts";
 import { AvailabilityBudget, type Hold } from "./availability-budget.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Instance, type Workload } from "./instances.ts";
+import { findPendingOfRelease, listKeptReleases } from "./kept-release.ts";
 import { isOnDrainingNode, mayStopWithoutSuccessor, mustLeaveNode, mustOutstayClients } from "./leaving-node.ts";
 import { growsDisks, planLiveChange, takesWhileRunning } from "./machine-changes.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
@@ -56,7 +56,7 @@ import {
   reviewSuccession,
   searchEndsAt,
 } from "./succession.ts";
-import { findRival } from "./volume-rival.ts";
+import { mayHaveStaleData } from "./volume-rival.ts";
 import { hasStagedRestore } from "./application-volumes.ts";
 import { templateOf } from "../placement/decide.ts";
 import { findBlockingStop } from "./stopped-instances.ts";
@@ -93,6 +93,7 @@ export class Planner {
   readonly obstacles: Obstacle[] = [];
   /** The successors that instances wait for or will use. The plan releases all others. */
   readonly keptSuccessors = new Set<string>();
+  readonly keptReleases: ReadonlyMap<string, Workload>;
   againAt: number | undefined;
   readonly #world: World;
   readonly #workload: Workload;
@@ -106,6 +107,7 @@ export class Planner {
     this.#workload = workload;
     this.#now = now;
     this.#budget = new AvailabilityBudget(world, workload, instances, now);
+    this.keptReleases = listKeptReleases(world, workload, instances, now);
     this.againAt = this.#isPurgingAdoptedVolume() ? now + purgePollMs : this.#budget.growsAt;
   }
 
@@ -143,7 +145,7 @@ export class Planner {
       this.restoreStops.push(stopOrder(current, "updated"));
       return;
     }
-    if (this.#mayHaveStaleData(current, instance.slot)) {
+    if (mayHaveStaleData(this.#world, this.#workload, current)) {
       this.events.push(stopOrder(current, "replaced"));
       return;
     }
@@ -168,7 +170,11 @@ export class Planner {
    */
   #seekNode(instance: Instance): void {
     if (instance.finished !== undefined) return;
-    const found = findPendingInstance(this.#world, this.#workload, instance, this.#now);
+    const kept = this.keptReleases.get(instance.slot);
+    const found =
+      kept === undefined || this.#accessRefusal(kept.row.spec.template) !== null
+        ? findPendingInstance(this.#world, this.#workload, instance, this.#now)
+        : findPendingOfRelease(this.#world, kept, instance, this.#now);
     // An instance that has stopped for its successor keeps the room there, also while it cannot be auctioned yet.
     const held = instance.active.length === 0 ? this.#keepSuccessor(instance) : undefined;
     const isStillStopping = found === null;
@@ -361,15 +367,6 @@ export class Planner {
     if (templates.some((template) => hasStagedRestore(this.#world, template))) return true;
     const stems = stemsOf(this.#workload.id, slot, this.#workload.row.spec.template.volumes);
     return stems.some((stem) => mustStopForRestore(this.#world, stem));
-  }
-
-  /** A recovery can bring back a placement from before its volume went elsewhere. The rival is the node that says it took the volume over. */
-  #mayHaveStaleData({ row }: Placement, slot: string): boolean {
-    const world = this.#world;
-    const predatesRecovery = isInherited(world, row.placed.index);
-    if (!predatesRecovery) return false;
-    const ownVolumes = volumesOf(world, this.#workload.id, slot, this.#workload.row.spec.template.volumes);
-    return ownVolumes.some((volume) => findRival(world, volume) !== undefined);
   }
 
   /** A singleton's placement cannot change whether it stops or runs on when cut off. A restart that is to change that makes a new placement. */

@@ -4,13 +4,16 @@
  * Invariant: while two nodes may have the newest data, no instance starts on the volume and nothing is copied over either.
  */
 import { agents } from "../../cluster/agent/state.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { writerOf, type Volume } from "../../storage/volume/state.ts";
+import { volumesOf, writerOf, type Volume } from "../../storage/volume/state.ts";
+import type { Placement } from "../placement/state.ts";
 import { isShared } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findCandidate, mismatch } from "./eligibility.ts";
+import type { Workload } from "./instances.ts";
 import { leadOf } from "../placement/volume-users.ts";
 
 export interface Rival {
@@ -47,3 +50,11 @@ export const rivalText = ({ id, row }: Volume, { node }: Rival): string =>
   `the recovered records have ${id} on ${row.node}, but ${node} says that it took the volume over later`;
 
 export const choiceCommand = (id: string, { node }: Rival): string => `aether volume choose ${id} ${node}`;
+
+/** A recovery can bring back a placement from before its volume went elsewhere. The rival is the node that says it took the volume over. */
+export function mayHaveStaleData(world: World, workload: Workload, { row }: Placement): boolean {
+  const predatesRecovery = isInherited(world, row.placed.index);
+  if (!predatesRecovery) return false;
+  const ownVolumes = volumesOf(world, workload.id, row.slot, workload.row.spec.template.volumes);
+  return ownVolumes.some((volume) => findRival(world, volume) !== undefined);
+}

@@ -4,6 +4,7 @@ import { nodeReboots } from "@aether/core/internal/maintenance/reboot/state";
 import { rebootRoutes } from "@aether/core/internal/maintenance/reboot/routes";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { templateOf } from "@aether/core/internal/workloads/placement/decide";
+import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { explainHeldDrain } from "@aether/core/internal/workloads/scheduler/held-drain";
@@ -180,6 +181,52 @@ describe("an update", () => {
     expect(site.refusal(site.command(database(2, "min_available = 3")))).toMatch(
       /min_available = 3 of 3, so no instance could stop/,
     );
+  });
+});
+
+describe("an instance that loses its placement during an update", () => {
+  async function interrupt(site: Database, slot: number): Promise<void> {
+    site.apply([PlacementStopOrdered.of(site.show("db").instances[slot]!.placement, { reason: "replaced" })]);
+    await site.pass(5_000);
+  }
+
+  it.each([
+    [3, "2 1 1", "2 2 2"],
+    [2, "2 1", "2 2"],
+  ])("gets the release that it had before a gate, as one of %i", async (instances, atGate, atEnd) => {
+    const gated = "deployment.gate = true";
+    const site = await Database.serving(gated, instances);
+    await site.deploy(database(2, gated, instances));
+    await site.pass(70_000);
+    await interrupt(site, 1);
+    await site.pass(70_000);
+    expect([site.deployment("db.2").waitsFor, site.releases()]).toEqual(["gate", atGate]);
+    await site.order("PromoteDeployment", "db.2");
+    await site.pass(200_000);
+    expect([site.deployment("db.2").state, site.releases()]).toEqual(["completed", atEnd]);
+  });
+
+  it("gets the release that it had while the first instance is unproven, and is not replaced as it starts", async () => {
+    const site = await Database.serving();
+    await site.deploy(database(2));
+    site.faults.set("1@1", { phase: "starting" });
+    await interrupt(site, 1);
+    await site.pass(10_000);
+    expect(site.releases()).toBe("2 1 1");
+    site.faults.clear();
+    await site.pass(300_000);
+    expect([site.deployment("db.2").state, site.releases()]).toEqual(["completed", "2 2 2"]);
+  });
+
+  it("is the first to get the new release if no other has it", async () => {
+    const gated = "deployment.gate = true";
+    const site = await Database.serving(gated);
+    const node = site.nodeOf(1);
+    await site.drain(node);
+    await site.deploy(database(2, gated));
+    await site.order("UndrainAgent", node);
+    await site.pass(70_000);
+    expect([site.deployment("db.2").waitsFor, site.releases()]).toEqual(["gate", "1 2 1"]);
   });
 });
 
