@@ -31,6 +31,7 @@ import type { WorkloadSpec } from "../spec/spec.ts";
 import { Awards, findLostPlacement } from "./auction-award.ts";
 import type { Batch } from "./batch.ts";
 import { buildBid, type Bidder, type Field } from "./bidders.ts";
+import { isStateful } from "./careful-update.ts";
 import { findCandidate, ineligibility } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
 import { charged, reservationIn } from "./ledger.ts";
@@ -229,7 +230,14 @@ export class WorkloadAuction {
       if (isPatient && bidding.others.some(isUnheard)) return bidding;
     }
     const field = pending.needs.length === 0 ? this.#sharedField : this.#buildField(this.#selection, this.#needsOf(pending));
-    return this.#scoreField(field, pending, demand, keptNode);
+    const bidding = this.#scoreField(field, pending, demand, keptNode);
+    return isPatient && this.#mayCrowdNeedlessly(bidding) ? { ...bidding, bids: [], shortOfRoom: [] } : bidding;
+  }
+
+  /** An instance with data keeps its node. So it does not join a sibling only because other nodes are slow, as new agents are. */
+  #mayCrowdNeedlessly({ bids: [best], others }: Bidding): boolean {
+    const [, , siblings = 0] = best ?? [];
+    return siblings > 0 && isStateful(this.#spec) && others.some(isUnheard);
   }
 
   /** The node of the instance's own room, unless that node is off duty, is out of contact, or no longer matches the constraints. */

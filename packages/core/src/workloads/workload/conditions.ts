@@ -1,5 +1,5 @@
 /**
- * The alerts of workloads: `workload-failing`, `vm-paused`, `job-overdue` and `workload-unplaced`.
+ * The alerts of workloads: `workload-failing`, `vm-paused`, `job-overdue`, `workload-unplaced` and `peers-not-spread`.
  *
  * A check gives a finding, which raises its alert once it has lasted for `forMs`; null, which resolves the alert; or "unknown", which does
  * neither. While a check gives a finding or "unknown", it is repeated every `recheckMs`.
@@ -83,6 +83,15 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
     check: checkUnplaced,
   },
+  {
+    name: "peers-not-spread",
+    about: "most members of a group with [peers] are on one node, although it asks for a spread",
+    severity: "warning",
+    forMs: 60_000,
+    cost,
+    wokenBy: { placement: wokenBy.placement },
+    check: checkSpread,
+  },
 ];
 
 /** Reports a job's failed run; or else an instance that fails now; or else one that flaps. An instance without a placement is not seen here. */
@@ -156,6 +165,22 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
     summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
     next: showHint(name),
     severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
+  };
+}
+
+function checkSpread({ spec }: WorkloadRow, name: string, world: World): Verdict {
+  if (spec.template.peers === undefined || spec.spread === undefined || spec.replicas < 2) return null;
+  // An instance that is between two placements mostly returns to its node, so each counts with its newest one.
+  const oldestFirst = world.by(placements, "workload", name).toSorted((a, b) => a.row.serial - b.row.serial);
+  const nodeOfSlot = new Map(oldestFirst.map(({ row }) => [Number(row.slot), row.node]));
+  const members = [...nodeOfSlot].filter(([slot]) => slot < spec.replicas);
+  const crowded = [...Map.groupBy(members, ([, node]) => node)].find(([, here]) => here.length > spec.replicas / 2);
+  if (crowded === undefined) return null;
+  const [node, here] = crowded;
+  return {
+    summary: `${here.length} of the ${spec.replicas} members of ${name} are on ${node}, so the loss of that node takes their quorum`,
+    next: { when: "to move a member with its data to another node", command: "aether volume migrate --help" },
+    needsPerson: true,
   };
 }
 

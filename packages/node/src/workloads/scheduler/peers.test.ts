@@ -1,6 +1,8 @@
 /** How the scheduler orders the hooks of a service with `[peers]`. core's membership.test.ts has the rules of membership. */
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { rosters } from "@aether/core/internal/workloads/roster/state";
+import { workloadConditions } from "@aether/core/internal/workloads/workload/conditions";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 
@@ -56,3 +58,34 @@ it("a stop waits for no hook, and a purge leaves no roster", async () => {
   await market.order("RemoveWorkload", "db", { purge: true });
   expect(market.world.count(rosters)).toBe(0);
 });
+
+const loosely = { replicas: 3, spread: { by: "node", strict: false } };
+
+it("members wait for slow nodes rather than share the one that has bid in time", async () => {
+  const market = new Market(...nodes);
+  for (const node of ["a2", "a3"]) market.box(node).bidMs = 400;
+  await market.run("db", loosely, { peers });
+  await market.pass(6_000);
+  expect(
+    listActive(market)
+      .map(({ row }) => row.node)
+      .toSorted(),
+  ).toEqual(nodes);
+  expect(checkSpread(market)).toBeNull();
+});
+
+it("members share a node if the others never bid, and an alert says so", async () => {
+  const market = new Market(...nodes);
+  market.box("a3").silent = true;
+  await market.run("db", loosely, { peers });
+  await market.pass(20_000);
+  expect(listActive(market)).toHaveLength(3);
+  expect(checkSpread(market)).toMatchObject({ summary: expect.stringMatching(/^2 of the 3 members of db are on a[12], /) });
+  await market.run("db", { replicas: 3 }, { peers });
+  expect(checkSpread(market)).toBeNull();
+});
+
+function checkSpread({ world }: Market) {
+  const condition = workloadConditions.find(({ name }) => name === "peers-not-spread");
+  return condition?.check(world.get(workloads, "db")!.row, "db", world, 0);
+}
