@@ -1,9 +1,11 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { fullNameOfVolume } from "../../workloads/names/application-volumes.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { VolumeJobOrdered } from "./events.ts";
-import { isOfLevel7, isVmBackupJob, volumeJobs, type VolumeJobRow } from "./state.ts";
+import { isOfLevel7, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
 import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
@@ -14,6 +16,8 @@ export type JobOrder = NonNullable<VolumeJobRow["order"]> &
     readonly scheduled?: true;
     /** Of a verification: the id of the backup that a job has reported last. Level 7. */
     readonly lastBackup?: string;
+    /** Of an application's volume: "shop/db.0.data" or "shop/uploads". Unlike its id, that is the same in every cluster. Level 7. */
+    readonly fullName?: string;
   };
 
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
@@ -40,6 +44,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           ...(set !== undefined && task.kind === "backup" && { set }),
           ...(level >= 6 && dueAt !== null && { scheduled: true }),
           ...(level >= 7 && task.kind === "verify" && lastBackupOf(world, volume)),
+          ...(level >= 7 && usesRepository(task) && fullNameField(world, volume)),
         },
   receipt: ReportVolumeJob.type,
 };
@@ -48,4 +53,13 @@ function lastBackupOf(world: World, volume: string): Pick<JobOrder, "lastBackup"
   const jobs = world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
   const lastBackup = jobs.flatMap(({ row }) => row.outcome.backup?.id ?? []).at(-1);
   return lastBackup === undefined ? {} : { lastBackup };
+}
+
+function fullNameField(world: World, volume: string): Pick<JobOrder, "fullName"> {
+  const ofApplication = fullNameOfVolume(world, volume);
+  if (ofApplication !== undefined) return { fullName: ofApplication };
+  // Any other id is OWNER.SLOT.NAME.
+  const [owner = "", ...rest] = volume.split(".");
+  const ownerName = fullNameOf(world, owner);
+  return ownerName === owner ? {} : { fullName: [ownerName, ...rest].join(".") };
 }

@@ -6,6 +6,7 @@ import { currentGeneration, generationId } from "@aether/core/internal/cluster/g
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
 import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { RosterSet } from "@aether/core/internal/workloads/roster/events";
@@ -168,6 +169,15 @@ describe("the backup of an application", () => {
     await ask(site, { kind: "backup" }, "db.1.wal");
     await site.upload(site.open("backup"));
     expect(await site.finishUpkeep()).toEqual(new Map([["db.1.wal", [newest]]]));
+  });
+
+  it("tells the nodes the full name of each volume, which a new cluster finds it by", async () => {
+    const site = await deployed();
+    site.must("RenameApplication", "shop", { to: "blog" });
+    await site.order("BackUpApplication", "blog");
+    await site.prepare();
+    const names = site.open("backup").map(({ row }) => volumeJobView.render(row, 7, site.world)?.fullName);
+    expect(names.toSorted()).toEqual(["blog/db.0.data", "blog/db.0.wal", "blog/db.1.data", "blog/db.1.wal", "blog/uploads"]);
   });
 
   it("says which application it was made for, if the volume's id now belongs to another name", async () => {

@@ -12,7 +12,7 @@ import { exclusionWords, literalPattern } from "./exclusions.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
-import { backupsOf } from "./machine-tags.ts";
+import { backupsFor } from "./machine-tags.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
@@ -59,8 +59,8 @@ async function prepareForSet(job: Job, restic: Restic): Promise<void> {
  * backup would be the newest, which a restore takes, and the retention rules would remove the good ones.
  */
 export function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: string): void {
-  const { vm, tenant } = job.order;
-  const earlier = backupsOf(stored, volume, tenant);
+  const { vm } = job.order;
+  const earlier = backupsFor(job.order, stored, volume);
   if (earlier.every(({ tags }) => tags.has("empty"))) return;
   if (vm === undefined) job.outcome.backups = listed(earlier);
   const restore = vm === undefined ? `volume restore ${volume}` : `workload restore ${vm.instance}`;
@@ -158,14 +158,14 @@ export async function makeRepository(job: Job, restic: Restic, cause: unknown): 
 }
 
 async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {
-  const { volume, tenant, cluster, at, exclude = [] } = job.order;
+  const { volume, tenant, cluster, at, set, fullName, exclude = [] } = job.order;
   const isLive = consistency === "hook" || consistency === "none";
   const { words, through, root } = await prepareSource(
     disk,
     isLive && tenant !== null ? inFolderWithoutLinks : inFolder,
     exclude,
   );
-  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`, ...setTags(job.order.set)].flatMap((tag) => [
+  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`, ...setTags(set, fullName)].flatMap((tag) => [
     "--tag",
     tag,
   ]);

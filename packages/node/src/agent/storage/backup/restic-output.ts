@@ -48,10 +48,11 @@ export function storedIn(text: string): readonly Stored[] {
 export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
-export function setTags(set: SetLabel | undefined): readonly string[] {
+export function setTags(set: SetLabel | undefined, fullName?: string): readonly string[] {
   if (set === undefined) return [];
   const application = set.application === undefined ? [] : [`set-application=${set.application}`];
-  return [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`, ...application];
+  const volume = fullName === undefined ? [] : [`set-volume=${fullName}`];
+  return [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`, ...application, ...volume];
 }
 
 export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {

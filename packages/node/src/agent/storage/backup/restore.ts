@@ -14,7 +14,7 @@ import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, type Job } from "./job.ts";
-import { backupsOf, disksOf } from "./machine-tags.ts";
+import { backupsFor, disksOf } from "./machine-tags.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import { lacksFlag, type Call, type Restic } from "./restic.ts";
@@ -123,9 +123,9 @@ async function keepExcluded(job: Job, folders: readonly string[], stage: string)
 }
 
 export async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
-  const { volume, tenant } = job.order;
+  const { volume } = job.order;
   job.say({ step: "reading the repository" });
-  const [stored, other] = backupsOf(await restic.list(), from, tenant).filter(({ id }) => id.startsWith(backup));
+  const [stored, other] = backupsFor(job.order, await restic.list(), from).filter(({ id }) => id.startsWith(backup));
   if (stored !== undefined && other === undefined) return stored;
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);

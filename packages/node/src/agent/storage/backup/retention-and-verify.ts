@@ -2,7 +2,7 @@
 import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { hostOf, type Job } from "./job.ts";
-import { backupsOf, machineOf, volumesOf } from "./machine-tags.ts";
+import { backupsFor, machineOf, volumesOf } from "./machine-tags.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
@@ -10,7 +10,7 @@ export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
   const all = await listIfThere(await job.restic());
-  job.outcome.backups = listed(backupsOf(all, from, tenant));
+  job.outcome.backups = listed(backupsFor(job.order, all, from));
   // Whoever asks for a machine is told of the other machines, and whoever asks for a volume of the other volumes.
   const volumes = all.flatMap((stored) => volumesOf(stored, tenant)).filter((volume) => isAllDisks(volume) === isAllDisks(from));
   job.outcome.others = [...new Set(volumes)]
@@ -33,7 +33,7 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
     const scope = retentionScope(job.order, await restic.list(...own));
     if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, "--prune"]);
   }
-  job.outcome.backups = listed(backupsOf(await restic.list(), vm === undefined ? volume : allDisksOf(vm.instance), tenant));
+  job.outcome.backups = listed(backupsFor(job.order, await restic.list(), vm === undefined ? volume : allDisksOf(vm.instance)));
 }
 
 /**

@@ -51,7 +51,9 @@ async function startNode(maxPauseMs: number) {
   let ordered: readonly string[] = [];
   const reports = (): readonly (JobReport | undefined)[] => ordered.map((key) => jobs.states[key]);
   function order(id: string, task: JobTask, changes: Partial<JobOrder>, some = names): void {
-    const orders = some.map((name) => orderOf(task, { volume: `db.0.${name}`, policy, at: Date.now(), ...changes }));
+    const orders = some.map((name) =>
+      orderOf(task, { volume: `db.0.${name}`, fullName: `shop/db.0.${name}`, policy, at: Date.now(), ...changes }),
+    );
     const things = Object.fromEntries(orders.map((each) => [`volume-job/${each.volume}.${id}`, each]));
     ordered = Object.keys(things);
     jobs.obey({ view: { epoch: { generation: 1, index: 1 }, things, refused: [] }, settled: true, carries: true, leaseUntil: 0 });
@@ -82,6 +84,10 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
     node.pass("captured");
     expect(await node.end()).toMatchObject(names.map(() => ({ backup: { consistency: "frozen" } })));
     expect(node.isPaused()).toBe(false);
+
+    // A new cluster has given the service another id.
+    node.order("00000004", { kind: "list", from: "shop-db.0.left" }, { volume: "shop-db.0.left" }, ["left"]);
+    expect((await node.end())[0]?.backups).toMatchObject([{ set }]);
 
     const listSets = async (id: string, changes: Partial<JobOrder>) => {
       node.order(id, { kind: "verify", upkeep: true }, { at: Date.now() + 60_000, ...changes }, ["left"]);
