@@ -1,8 +1,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { fullNameOfVolume } from "../../workloads/names/application-volumes.ts";
-import { fullNameOf } from "../../workloads/names/names.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { VolumeJobOrdered } from "./events.ts";
 import { isOfLevel7, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
@@ -53,13 +52,4 @@ function lastBackupOf(world: World, volume: string): Pick<JobOrder, "lastBackup"
   const jobs = world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
   const lastBackup = jobs.flatMap(({ row }) => row.outcome.backup?.id ?? []).at(-1);
   return lastBackup === undefined ? {} : { lastBackup };
-}
-
-function fullNameField(world: World, volume: string): Pick<JobOrder, "fullName"> {
-  const ofApplication = fullNameOfVolume(world, volume);
-  if (ofApplication !== undefined) return { fullName: ofApplication };
-  // Any other id is OWNER.SLOT.NAME.
-  const [owner = "", ...rest] = volume.split(".");
-  const ownerName = fullNameOf(world, owner);
-  return ownerName === owner ? {} : { fullName: [ownerName, ...rest].join(".") };
 }

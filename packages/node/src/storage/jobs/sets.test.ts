@@ -176,7 +176,7 @@ describe("the backup of an application", () => {
     site.must("RenameApplication", "shop", { to: "blog" });
     await site.order("BackUpApplication", "blog");
     await site.prepare();
-    const names = site.open("backup").map(({ row }) => volumeJobView.render(row, 7, site.world)?.fullName);
+    const names = site.open("backup").map(({ row }) => volumeJobView.render(row, 7, site.world)?.fullName ?? "");
     expect(names.toSorted()).toEqual(["blog/db.0.data", "blog/db.0.wal", "blog/db.1.data", "blog/db.1.wal", "blog/uploads"]);
   });
 
