@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { confirmLeftBehind } from "./left-behind.ts";
+import { confirmLeftBehind, listStayingSnapshots } from "./left-behind.ts";
 
 const leftBehind = [{ volume: "db.0.data", snapshot: "before-restore-0000000a", keptUntil: 0 }];
 
@@ -16,4 +16,16 @@ it.each([
   );
   expect(ended).toBe(end);
   expect(said).toEqual([expect.stringMatching(/^warning: the restore of db.0.data can be undone .*before-restore-0000000a/)]);
+});
+
+it("a migration names the snapshots of its instance's DRBD volumes", async () => {
+  const volumes = [
+    { id: "pc.0.root", driver: "drbd" },
+    { id: "pc.0.data", driver: "qcow2" },
+    { id: "pc.1.root", driver: "drbd" },
+  ];
+  const snapshots = ["monday", "tuesday"].map((name) => ({ name, at: 0, scheduled: false, consistency: "snapshot" }) as const);
+  expect(await listStayingSnapshots(volumes, "pc.0", () => Promise.resolve({ snapshots }))).toEqual([
+    "the snapshots of the DRBD volume pc.0.root stay on the node that took them: monday, tuesday",
+  ]);
 });

@@ -1,4 +1,5 @@
-/** Tells that a migration ends the undo of a restore. */
+/** Tells what a migration does not take along: the undo of a restore, and the snapshots of DRBD volumes. */
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { KeptData } from "@aether/core/internal/workloads/scheduler/shapes";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -19,4 +20,20 @@ export async function confirmLeftBehind(
   if (leftBehind === undefined) return;
   for (const line of leftBehindLines(leftBehind)) shell.err(`warning: ${line}\n`);
   if (shell.inIsTerminal) await confirm(shell, "The source keeps it for a day, where you can only copy it by hand", yes);
+}
+
+/** A snapshot of a DRBD volume lies below the replicated device, so the other copy does not have it. */
+export async function listStayingSnapshots(
+  volumes: readonly { readonly id: string; readonly driver: string }[],
+  instance: string,
+  readSnapshots: (volume: string) => Promise<Pick<CatalogShown, "snapshots">>,
+): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const { id } of volumes.filter((each) => each.driver === "drbd" && each.id.startsWith(`${instance}.`))) {
+    const { snapshots } = await readSnapshots(id);
+    const names = snapshots.flatMap(({ name, keptUntil }) => (keptUntil === undefined ? name : []));
+    if (names.length > 0)
+      lines.push(`the snapshots of the DRBD volume ${id} stay on the node that took them: ${names.join(", ")}`);
+  }
+  return lines;
 }

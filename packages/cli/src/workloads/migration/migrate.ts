@@ -2,6 +2,7 @@
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { clientOf } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -9,7 +10,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { readTarget, selectPlacements, splitTarget } from "../exec/instances.ts";
 import { followMigration, startMigration } from "./follow.ts";
-import { confirmLeftBehind } from "./left-behind.ts";
+import { confirmLeftBehind, listStayingSnapshots } from "./left-behind.ts";
 
 export const run: Run = async (call, shell) => {
   const { name, given } = splitTarget(call.arg("workload"));
@@ -20,7 +21,10 @@ export const run: Run = async (call, shell) => {
     call,
     shell,
     async ({ api }) => {
-      const instance = chooseInstance(await readTarget(api, name, shell), given);
+      const workload = await readTarget(api, name, shell);
+      const instance = chooseInstance(workload, given);
+      const staying = await listStayingSnapshots(workload.volumes, instance.name, (id) => clientOf(api).volumeBackups.get(id));
+      for (const line of staying) shell.err(`warning: ${line}\n`);
       await confirmLeftBehind(shell, instance.migration?.leftBehind, call.switched("yes"));
       const id = await startMigration(api, { placement: instance.placement, to: call.text("to"), ...limits });
       if (call.switched("detach"))
