@@ -121,7 +121,7 @@ async function planSpec(
 ): Promise<() => Promise<void>> {
   const { spec, metadata } = pass.object;
   const before = workload?.state === "removed" ? undefined : workload?.spec;
-  const objects = [{ kind: "workload", name: marks.name, spec: await buildSpec(aether, spec, marks, before) }];
+  const objects = [{ kind: "workload", name: marks.name, spec: await buildSpec(aether, spec, marks, before, workload?.spec) }];
   const ref = spec.cloudInit?.userDataSecretRef;
   // A machine that has run does not need it again, and Cluster API may have deleted it.
   const base64 =

@@ -1,6 +1,7 @@
 /** From an object's spec to a workload's, by the reader of workload files: so it has the same defaults and the same checks. */
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import { hasMachineDisks, withDiskDrivers } from "@aether/core/internal/workloads/file/machine-disks";
 import { readWorkloadTree, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { sectionsByName } from "@aether/core/internal/workloads/file/schema";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
@@ -15,14 +16,17 @@ import { digestOf, labelKeys, type Marks } from "./marks.ts";
 export const specDigest = ({ desiredState: _state, deletionPolicy: _policy, ...spec }: DeploymentSpec): string =>
   digestOf(canonicalJson(spec));
 
-/** `before`: the workload's present spec. Throws an {@link Interruption} for a spec with faults. */
+/** `before`: the workload's present spec. `existing`: also that of a removed one, whose disks keep their drivers. Throws an {@link Interruption} for a spec with faults. */
 export async function buildSpec(
   aether: Aether,
   spec: DeploymentSpec,
   marks: Marks,
   before: WorkloadSpec | undefined,
+  existing = before,
 ): Promise<WorkloadSpec> {
-  const { file, sources } = parseSpec(spec, marks);
+  const { file: written, sources } = parseSpec(spec, marks);
+  const featureLevel = hasMachineDisks(written) ? (await aether.cluster.level()).featureLevel : 0;
+  const file = withDiskDrivers(written, { featureLevel, existing });
   const { tenant } = aether.access();
   const named = digestOf(canonicalJson(sources));
   const pin = async ({ key, text }: (typeof sources)[number]) => {

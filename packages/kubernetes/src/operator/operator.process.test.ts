@@ -16,7 +16,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     onTestFailed(() => console.error(stage.operators.at(-1)?.log().slice(-3_000)));
     return expect.poll(() => stage.readiness(resource, key), patience);
   };
-  const withData = { ...idleMachine, volumes: [{ name: "data", size: "4Mi" }] };
+  const withData = { ...idleMachine, volumes: [{ name: "data", size: "4Mi", driver: "folder" }] };
   const eventsOf = (name: string) =>
     kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
 

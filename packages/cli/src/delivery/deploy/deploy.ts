@@ -1,6 +1,7 @@
 import { DeployApplication } from "@aether/core/internal/delivery/application/commands";
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import { fitPart } from "@aether/core/internal/delivery/blueprint/machine-disks";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
@@ -29,7 +30,7 @@ import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { listFitWarnings, listWaiting } from "../../workloads/workload/fit-warnings.ts";
-import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
+import { checkLocalArtifact, pinnedSpec, readClusterFacts } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
@@ -144,17 +145,19 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
  */
 async function buildRequest(blueprint: Blueprint, connection: Connection, call: Invocation, shell: Shell, dryRun: boolean) {
   const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
+  const pinPart = async (part: Parameters<typeof fitPart>[1]) => {
+    const workload = await fitPart(blueprint, part, (name) => readClusterFacts(connection, name));
+    return pinnedSpec(workload, connection, shell, !dryRun);
+  };
   const services = [];
   for (const { scaling, ...service } of parsed) {
     const policy =
       scaling && (await pinnedPolicy(scaling, (written) => beside(blueprintPath(call), written), connection, shell, !dryRun));
     const settings = { ...service.settings, ...(policy && { scaling: policy }) };
-    services.push(
-      declaredService({ ...service, scaling, settings }, await pinnedSpec(service.workload, connection, shell, !dryRun)),
-    );
+    services.push(declaredService({ ...service, scaling, settings }, await pinPart(service)));
   }
   const jobs = [];
-  for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
+  for (const job of parsedJobs) jobs.push(declaredJob(job, await pinPart(job)));
   const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
   await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
   if (blueprint.renames !== undefined) await requireFeatureLevel(connection.api, 7, "renamed_from");

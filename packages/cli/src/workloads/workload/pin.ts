@@ -1,6 +1,7 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
+import { parentOf } from "@aether/core/internal/storage/job/state";
 import { fitToCluster, hasMachineDisks, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
@@ -14,6 +15,8 @@ import { buildForNodes, expectProcessor, readArchiveSettings } from "../artifact
 import { warnOfStopSignal } from "../artifact/image-signal.ts";
 import { readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -27,7 +30,7 @@ export type Pins = Map<string, Promise<unknown>>;
 
 /** `asCommit`: a folder counts without what git ignores, as for a git source. */
 export async function pinnedSpec(
-  { file, sources, knownImages = {} }: ParsedWorkload,
+  { file, sources, knownImages = {}, unneededImages = [] }: ParsedWorkload,
   connection: Connection,
   shell: Shell,
   uploads: boolean,
@@ -55,6 +58,7 @@ export async function pinnedSpec(
   };
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
     if (isGoneImage(file, { key, from, text })) return knownImages[key] ?? refuseGoneImage(text);
+    if (from === "file" && (await isUnneededImage(text, knownImages[key], unneededImages))) return knownImages[key];
     if (from === "file" && key === "image" && inferKind(file) === "container") return pinArchive(text, basename(text));
     if (from === "file")
       return key === "artifact"
@@ -83,7 +87,7 @@ export async function pinnedSpec(
       ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool, file.processors]
       : [file.tenant];
     Object.assign(pinned, {
-      [source.key]: await remembered([source.from, source.text, use, knownImages[source.key]], () => pin(source)),
+      [source.key]: await remembered([source.from, source.text, use, knownImages[source.key], unneededImages], () => pin(source)),
     });
   }
   const { limitsRollouts, ...plain } = toSpec(file, pinned);
@@ -106,12 +110,29 @@ const pinStored = (connection: Connection, file: ParsedWorkload["file"], { key, 
     throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
   });
 
+/** `workload` is an id or a full name. A member below feature level 7 resolves no names, and gives no machine another driver. */
 export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
-  const existing = await readWorkload(api, workload).catch((error: unknown) => {
-    if (error instanceof Failure && error.reason === "not_found") return undefined;
-    throw error;
-  });
-  return { featureLevel: await readFeatureLevel(api), existing: existing?.spec };
+  const featureLevel = await readFeatureLevel(api);
+  const id = workload.includes("/") ? featureLevel >= 7 && (await findId(api, workload)) : workload;
+  const shown = typeof id === "string" ? await orNull(readWorkload(api, id)) : null;
+  if (shown === null) return { featureLevel, existing: undefined };
+  // The API does not say whether the volume of an instance that does not run has data.
+  const running = new Set(shown.instances.flatMap(({ name, state }) => (state === "running" ? name : [])));
+  const usedVolumes = shown.volumes.flatMap(({ id: volume, deleting }) =>
+    !deleting && running.has(parentOf(volume)) ? volume : [],
+  );
+  return { featureLevel, existing: shown.spec, isRemoved: shown.state === "removed", usedVolumes };
+}
+
+async function findId(api: Api, fullName: string): Promise<string | undefined> {
+  const { names } = await clientOf(api).names.resolve({ query: { names: fullName } });
+  return names[0]?.matches[0]?.id;
+}
+
+/** Whether the file is still the image that the machine was made from, and no volume needs that any more. */
+async function isUnneededImage(path: string, known: Pinned["image"], unneeded: readonly string[]): Promise<boolean> {
+  if (known === undefined || !("digest" in known) || !unneeded.includes(known.digest)) return false;
+  return (await digestOfFile(path)) === known.digest;
 }
 
 /** A machine's file leaves the driver of its disks, and images that are gone, to the cluster. */

@@ -55,7 +55,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
     execFileSync("mount", ["-t", "tmpfs", "-o", "size=256M,nr_inodes=10000", "none", storage]);
     onTestFinished(() => void execFileSync("umount", ["--lazy", storage]));
     mkdirSync(join(storage, "aether-volumes"));
-    const volume = `volumes = [{ name = "root", path = "/", size = "16MiB", location = "${storage}" }]`;
+    const volume = `volumes = [{ name = "root", path = "/", size = "16MiB", driver = "folder", location = "${storage}" }]`;
     await run("full", `kind = "vm"\nimage = "./writer.raw"\nmemory = "32MiB"\nstop = { grace = "1s" }\n${volume}`);
     expect(await aether("workload", "stop", "full")).toContain("warning: the power of full.0 was cut");
     expect(await aether("workload", "history", "full")).toMatch(/power of full.0 was cut.*grace\s+of\s+1s/s);

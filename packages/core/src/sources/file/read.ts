@@ -2,6 +2,7 @@
 import { isTable, locateFaults, type ConfigError } from "../../config/toml/file.ts";
 import type { Path } from "../../config/toml/positions.ts";
 import { declaredJob } from "../../delivery/blueprint/job.ts";
+import { fitPart, type ReadCluster } from "../../delivery/blueprint/machine-disks.ts";
 import { parseBlueprint } from "../../delivery/blueprint/parse.ts";
 import type { ParsedScaling } from "../../delivery/blueprint/scaling.ts";
 import { declaredService } from "../../delivery/blueprint/service.ts";
@@ -35,6 +36,8 @@ export interface FileObject extends Named {
   /** What `build` will ask its pins for. */
   readonly workloads: readonly ParsedWorkload[];
   readonly scalings: readonly ParsedScaling[];
+  /** Of a blueprint: one of `workloads` with what its file leaves to the cluster. */
+  readonly fit?: (at: number, readCluster: ReadCluster) => Promise<ParsedWorkload> | undefined;
   /** Its spec in the stored form. */
   readonly build: (pins: Pins) => unknown;
 }
@@ -188,8 +191,9 @@ function readApplication(document: TextDocument, { around, stage: chosen, name: 
   const parts = [...services, ...jobs];
   const workloads = parts.map(({ workload }) => workload);
   const scalings = services.flatMap(({ scaling }) => scaling ?? []);
+  const fit = (at: number, readCluster: ReadCluster) => parts[at] && fitPart(parsed.ok, parts[at], readCluster);
   return {
-    objects: [{ kind: "application", name, document, path: ["name"], workloads, scalings, build }],
+    objects: [{ kind: "application", name, document, path: ["name"], workloads, scalings, fit, build }],
     faults: [],
     warnings: [
       ...warnings.map((warning) => `${name}: ${warning}`),

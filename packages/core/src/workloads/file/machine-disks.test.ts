@@ -33,9 +33,11 @@ describe("a machine's disks without a driver", () => {
     expect(driversOf(fit(parse(`${root}, ${data}`), released))).toEqual(["folder", "folder"]);
   });
 
-  it("stay raw where the file says so, names a place, or could not use qcow2", () => {
+  it("stay raw where the file says so, or could not use qcow2", () => {
     const located = data.replace(" }", ', location = "/mnt/ssd" }');
-    expect(driversOf(fit(parse(`${root.replace(" }", ', driver = "folder" }')}, ${located}`)))).toEqual(["folder", "folder"]);
+    expect(driversOf(fit(parse(`${root.replace(" }", ', driver = "folder" }')}, ${located}`)))).toEqual(["folder", "qcow2"]);
+    const both = parse(`${root}, ${located}`);
+    expect(driversOf(fit(both, toSpec(both.file, { image })))).toEqual(["folder", "folder"]);
     const firecracker = parse(root, 'engine = "firecracker"\nkernel = "linux"');
     for (const existing of [undefined, fit(firecracker)]) expect(driversOf(fit(firecracker, existing))).toEqual(["folder"]);
   });
@@ -47,6 +49,12 @@ describe("an image that is gone", () => {
 
   it("is the machine's own, if the file names it by its name or its digest", () => {
     expect(["../old/pc.qcow2", image.digest, "./other.qcow2"].map(knownFor)).toEqual([{ image }, { image }, {}]);
+  });
+
+  it("needs no upload while the volume of each instance has data", () => {
+    const unneeded = (usedVolumes: readonly string[], more = "") =>
+      fitToCluster(parse(root, more), { featureLevel: 7, existing, usedVolumes }).unneededImages;
+    expect([unneeded(["pc.0.root"]), unneeded([]), unneeded(["pc.0.root"], "replicas = 2")]).toEqual([[image.digest], [], []]);
   });
 
   it("is a fault for a root disk that is no volume", () => {

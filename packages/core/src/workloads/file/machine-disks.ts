@@ -3,6 +3,7 @@
  * still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
  */
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { artifactsOfInstances } from "../spec/artifacts.ts";
 import { firmwarePath } from "../spec/firmware.ts";
 import { specFaults } from "../spec/rules.ts";
 import { isDiskImage, type ParsedWorkload, type Source } from "./parse.ts";
@@ -13,29 +14,43 @@ export interface ClusterFacts {
   readonly featureLevel: number;
   /** Of the workload with the file's name, if there is one. */
   readonly existing: WorkloadSpec | undefined;
+  readonly isRemoved?: boolean;
+  /** The ids of its volumes that are known to have data. */
+  readonly usedVolumes?: readonly string[];
 }
 
 /** Only then does the caller have to ask the cluster. */
 export const hasMachineDisks = (file: WorkloadFile): boolean => inferKind(file) === "vm" && (file.volumes ?? []).length > 0;
 
-export function fitToCluster(workload: ParsedWorkload, { featureLevel, existing }: ClusterFacts): ParsedWorkload {
+export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): ParsedWorkload {
   if (!hasMachineDisks(workload.file)) return workload;
-  const file = featureLevel < 7 ? workload.file : withDiskDrivers(workload.file, existing);
+  const { featureLevel, existing, usedVolumes = [] } = facts;
+  const file = withDiskDrivers(workload.file, facts);
   const known = workload.sources.flatMap((source) => {
     const image = existing && isDiskImage(file, source.key) ? findKnownImage(file, source, existing) : undefined;
     return image === undefined ? [] : [[source.key, image] as const];
   });
-  return { ...workload, file, knownImages: Object.fromEntries(known) };
+  const knownImages = Object.fromEntries(known);
+  const spec = toSpec(file, knownImages);
+  const needed = artifactsOfInstances(workload.name, spec, spec.template, (id) => featureLevel >= 7 && usedVolumes.includes(id));
+  const unneededImages = known.flatMap(([, { digest }]) => (needed.some((each) => each.digest === digest) ? [] : digest));
+  return { ...workload, file, knownImages, unneededImages };
 }
 
 /**
  * A disk without a driver gets qcow2, whose snapshots take a moment on any file system. A disk that exists keeps its driver, and a machine
- * with other drivers gets no qcow2 disk unasked. An entry that names a place or another's volume may mean data that is there already.
+ * with other drivers gets no qcow2 disk unasked. An entry that names another's volume means data that is there already, and so do
+ * `mounted`, the volumes of the machine's application. This is the one rule for workload files, blueprints and Kubernetes.
  */
-function withDiskDrivers(file: WorkloadFile, existing: WorkloadSpec | undefined): WorkloadFile {
-  const present = existing?.template.volumes.filter(({ path }) => path !== firmwarePath) ?? [];
+export function withDiskDrivers(
+  file: WorkloadFile,
+  { featureLevel, existing }: ClusterFacts,
+  mounted: readonly string[] = [],
+): WorkloadFile {
+  if (featureLevel < 7 || !hasMachineDisks(file)) return file;
+  const present = existing?.template.volumes.filter(({ path, ofApplication }) => path !== firmwarePath && !ofApplication) ?? [];
   const volumes = (file.volumes ?? []).map((entry) => {
-    if ((entry.driver ?? entry.location ?? entry.from ?? entry.volume) !== undefined) return entry;
+    if ((entry.driver ?? entry.from ?? entry.volume) !== undefined || mounted.includes(entry.name ?? "")) return entry;
     const same = present.find(({ name }) => name === entry.name);
     const isQcow2 = same === undefined ? present.every(({ driver }) => driver === "qcow2") : same.driver === "qcow2";
     return isQcow2 ? { ...entry, driver: "qcow2" as const } : entry;

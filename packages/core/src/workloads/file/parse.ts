@@ -28,6 +28,8 @@ export interface ParsedWorkload {
   readonly sources: readonly Source[];
   /** The images that the running workload has for these sources. They stand in for a file or an artifact that is gone. */
   readonly knownImages?: Pinned;
+  /** The digests of those that no volume needs any more. They are not uploaded again. */
+  readonly unneededImages?: readonly string[];
   /** What is valid, and probably not meant. */
   readonly warnings?: readonly string[];
 }

@@ -1,0 +1,32 @@
+/** Gives the disks of a blueprint's machines their drivers, by the rule of workloads/file/machine-disks.ts. */
+import { hasMachineDisks, withDiskDrivers, type ClusterFacts } from "../../workloads/file/machine-disks.ts";
+import type { ParsedWorkload } from "../../workloads/file/parse.ts";
+import { joinFullName } from "../../workloads/names/names.ts";
+import type { Blueprint } from "./parse.ts";
+import type { ParsedService } from "./service.ts";
+
+/** `workload` is an id, or a full name such as `shop/db`. */
+export type ReadCluster = (workload: string) => ClusterFacts | Promise<ClusterFacts>;
+
+type Part = Pick<ParsedService, "name" | "renamedFrom" | "mounts" | "workload">;
+
+/** `part` is a service or a job. */
+export async function fitPart(blueprint: Blueprint, part: Part, readCluster: ReadCluster): Promise<ParsedWorkload> {
+  const { workload, mounts = [] } = part;
+  if (!hasMachineDisks(workload.file)) return workload;
+  const mounted = mounts.map(({ name }) => name);
+  return { ...workload, file: withDiskDrivers(workload.file, await findPart(blueprint, part, readCluster), mounted) };
+}
+
+/** The machine may still have the names from before a rename. */
+async function findPart({ name, renames }: Blueprint, part: Part, readCluster: ReadCluster): Promise<ClusterFacts> {
+  for (const application of [name, renames?.application ?? []].flat()) {
+    for (const shortName of [part.name, part.renamedFrom ?? []].flat()) {
+      const facts = await readCluster(joinFullName(application, shortName));
+      if (facts.existing !== undefined) return facts;
+    }
+  }
+  // A service that 0.6.0 has removed left no record of its application, and finds its volumes again by its id.
+  const namesake = await readCluster(part.name);
+  return namesake.isRemoved === true ? namesake : { featureLevel: namesake.featureLevel, existing: undefined };
+}
