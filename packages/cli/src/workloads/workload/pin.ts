@@ -16,7 +16,6 @@ import { warnOfStopSignal } from "../artifact/image-signal.ts";
 import { readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { orNull } from "../../base/placement/read.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -114,7 +113,7 @@ const pinStored = (connection: Connection, file: ParsedWorkload["file"], { key, 
 export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
   const featureLevel = await readFeatureLevel(api);
   const id = workload.includes("/") ? featureLevel >= 7 && (await findId(api, workload)) : workload;
-  const shown = typeof id === "string" ? await orNull(readWorkload(api, id)) : null;
+  const shown = typeof id === "string" ? await readWorkload(api, id).catch(nullIfNotFound) : null;
   if (shown === null) return { featureLevel, existing: undefined };
   // The API does not say whether the volume of an instance that does not run has data.
   const running = new Set(shown.instances.flatMap(({ name, state }) => (state === "running" ? name : [])));
@@ -122,6 +121,12 @@ export async function readClusterFacts({ api }: Connection, workload: string): P
     !deleting && running.has(parentOf(volume)) ? volume : [],
   );
   return { featureLevel, existing: shown.spec, isRemoved: shown.state === "removed", usedVolumes };
+}
+
+/** After any other failure, a machine that exists would pass for a new one. */
+function nullIfNotFound(error: unknown): null {
+  if (error instanceof Failure && error.reason === "not_found") return null;
+  throw error;
 }
 
 async function findId(api: Api, fullName: string): Promise<string | undefined> {
