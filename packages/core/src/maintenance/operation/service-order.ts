@@ -4,7 +4,7 @@ import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import { countReady, explainShortfall } from "../../workloads/scheduler/availability-budget.ts";
-import { isReady, listInstances } from "../../workloads/scheduler/instances.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
 import { minAvailableOf } from "../../workloads/scheduler/stopped-instances.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Conflict } from "./kind.ts";
@@ -23,7 +23,10 @@ export const availabilityConflict =
       // Instances that can run elsewhere move one at a time, after those that stay down.
       const tiedCount = here.filter(({ row }) => row.stay === true || isTiedByData(world, row)).length;
       const downCount = Math.min(here.length, tiedCount + 1);
-      const shortfall = explainShortfall(world, workload, countReady(world, listInstances(world, workload), busy) - downCount);
+      const staying = world
+        .by(placements, "workload", name)
+        .filter(({ row }) => !busy.has(row.node) && Number(row.slot) < workload.row.spec.replicas);
+      const shortfall = explainShortfall(world, workload, countReady(world, staying) - downCount);
       if (shortfall !== null) return shortfall;
     }
     return null;

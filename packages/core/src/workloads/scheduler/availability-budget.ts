@@ -67,7 +67,8 @@ export class AvailabilityBudget {
     this.#takeDownsLeft = type === "job" ? Infinity : maxUnavailable - this.#downInstances.length - provenTimes.length;
     this.#replacementsLeft = this.#careful?.replacementsLeft ?? Infinity;
     this.#surgeLeft = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
-    this.#readyCount = countReady(world, instances);
+    const wanted = instances.flatMap(({ inSpec, active }) => (inSpec ? active : []));
+    this.#readyCount = countReady(world, wanted);
   }
 
   /** Whether the budget allows a further take-down, which would leave no instance ready, or fewer than `min_available`. */
@@ -177,11 +178,9 @@ export function explainShortfall(
   return `${nameOf(world, workload)} has min_available = ${minAvailableOf(world, workload)}, and would be left with ${left} ready`;
 }
 
-/** An instance with two placements counts once. `busyNodes` are about to be drained, so their placements do not count. */
-export const countReady = (world: World, instances: readonly Instance[], busyNodes?: ReadonlySet<string>): number =>
-  instances.filter(
-    ({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each) && busyNodes?.has(each.row.node) !== true),
-  ).length;
+/** The instances that are ready by one of these placements. An instance with two counts once. */
+export const countReady = (world: World, placements: readonly Placement[]): number =>
+  new Set(placements.filter((placement) => isReady(world, placement)).map(({ row }) => row.slot)).size;
 
 /**
  * Whether the instance should be ready, and is not. An instance that never had a node does not count, nor does one that is bound to a node

@@ -35,6 +35,7 @@ export const volumeJobController = (ports: AuctionPorts): NodeController => ({
   // `volume-migration`: they can hold a job back, as an open migration or a quota does, or shape its bid and its end.
   // Late for `artifact`, `secret`, `secret-store`, `vm-network`: they shape what a bidder must have, and bids are asked for again.
   // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
+  // Needs no wake-up for `roster`: a restore only rewrites it, in the entry that orders the swaps.
   watches: [
     volumeJobs,
     catalogs,
