@@ -40,11 +40,6 @@ const isComplete = ({ flags }: StoredBitmap): boolean => flags.join() === "auto"
 const changeStored = (image: string, name: string, ...options: readonly string[]) =>
   runTool("qemu-img", ["bitmap", ...options, "-f", "qcow2", "--", image, name]);
 
-/** Call it before the content of a qcow2 image that is not open changes other than by writes. The next backup then reads all data. */
-export async function dropBackupBitmaps(image: string): Promise<void> {
-  for (const { name } of await listStored(image)) await changeStored(image, name, "--remove");
-}
-
 /** QEMU refuses to resize an image that has such a bitmap. */
 export async function dropIncompleteBitmaps(image: string): Promise<void> {
   for (const bitmap of await listStored(image)) if (!isComplete(bitmap)) await changeStored(image, bitmap.name, "--remove");

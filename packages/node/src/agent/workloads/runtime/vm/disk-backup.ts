@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runTool } from "../tool.ts";
+import { backupJobs } from "./copy-source.ts";
 import { ask, endBlockJob, endDiskCopy, listJobs, tuning, type MachineDisk } from "./disk-copy.ts";
 import { lendToEngine } from "./engine-user.ts";
 import { listDrives, withMonitor } from "./monitor.ts";
@@ -15,7 +16,7 @@ export interface DiskBackup {
 }
 
 /** Of the job and its target. */
-const name = "aether-backup";
+const name = backupJobs.ofVolume;
 const askMs = 60_000;
 const pollMs = 50;
 

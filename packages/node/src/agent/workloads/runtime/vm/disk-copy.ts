@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { lendToEngine } from "./engine-user.ts";
-import { listDrives, withMonitor, type Monitor } from "./monitor.ts";
+import { findCopySource } from "./copy-source.ts";
+import { withMonitor, type Monitor } from "./monitor.ts";
 import { askMonitor } from "./qmp.ts";
 
 export interface MachineDisk {
@@ -75,12 +76,9 @@ export class TrackedDisk {
   }
 
   async inspect(): Promise<DiskState> {
-    const [jobs, drives] = await withMonitor(this.runFolder, "qmp", AbortSignal.timeout(askMs), (monitor) =>
-      Promise.all([monitor.ask<readonly Job[]>("query-jobs"), listDrives(monitor)]),
+    const drive = await withMonitor(this.runFolder, "qmp", AbortSignal.timeout(askMs), (monitor) =>
+      findCopySource(monitor, this.#drive),
     );
-    if (jobs.length > 0) throw new Error("the machine's disks are busy, as in a migration; the copy is tried again");
-    const drive = drives.find(({ id }) => id === this.#drive);
-    if (drive === undefined) throw new Error(`the machine has no drive ${this.#drive}`);
     const ours = drive.bitmaps.filter((each) => each.name?.startsWith(`${name}-`));
     const changedBytes = new Map(ours.map((each) => [each.name?.slice(name.length + 1) ?? "", each.count]));
     return { node: drive.node, sizeBytes: drive.bytes, allocatedBytes: drive.allocatedBytes, changedBytes };

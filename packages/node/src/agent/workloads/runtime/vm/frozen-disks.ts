@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import { runTool } from "../tool.ts";
 import { bitmapName, chunkBytes, isBackupBitmap, type Span } from "./backup-bitmaps.ts";
+import { backupJobs } from "./copy-source.ts";
 import { ask, endBlockJob, endDiskCopy, listJobs, tuning } from "./disk-copy.ts";
 import { lendToEngine, makeEngineSocket } from "./engine-user.ts";
 import { listDrives, withMonitor, type Drive } from "./monitor.ts";
@@ -33,7 +34,7 @@ interface Overlay {
   readonly changes: string | undefined;
 }
 
-const prefix = "aether-frozen-";
+const prefix = backupJobs.frozenPrefix;
 const socket = "backup-disks";
 /** A copy of the source's bitmap at the moment. It lies in the overlay, and so ends with it. */
 const changesBitmap = "changes";
@@ -57,6 +58,8 @@ export class FrozenDisks {
       await addOverlay(runFolder, id, source, join(folder, `${id}.qcow2`));
       overlays.push({ name, id, source, changes });
     }
+    // A replica's copy may have begun before the first overlay was there. None begins from now until the moment.
+    await endDiskCopy(runFolder);
     return new FrozenDisks(runFolder, span.until, overlays);
   }
 
