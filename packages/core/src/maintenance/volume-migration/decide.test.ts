@@ -165,6 +165,14 @@ describe("a volume's migration", () => {
     expect([bench.volume?.driver, listSnapshots(bench.world, volume)]).toEqual(["qcow2", snapshots]);
   });
 
+  it("mirrors a running machine's qcow2 image to another driver", () => {
+    const bench = new Bench({ volumes: [{ ...localVolume, driver: "qcow2" }] });
+    bench.upgrade("a1");
+    expect(bench.request({ storage: { driver: "qcow2", location: "/mnt/ssd" } })).toContain("add --cold");
+    bench.seal({ storage: { driver: "zfs" } });
+    expect(bench.volume?.driver).toBe("zfs");
+  });
+
   it("lists an image's snapshots on its new node, also what a restore has kept", () => {
     const bench = new Bench({ volumes: [{ ...localVolume, driver: "qcow2" }] });
     bench.upgrade("a1", "a2");

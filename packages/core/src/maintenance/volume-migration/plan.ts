@@ -438,7 +438,7 @@ function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }
   if (row.report?.state.phase !== "running") return "it is not running";
   if (to !== from) return "a running machine changes its node and a driver in two steps";
   if (templateOf(world, row)?.vm?.engine !== "qemu") return "only QEMU mirrors a disk";
-  if ([move.from.driver, move.to.driver].includes("qcow2")) return "a qcow2 image cannot be compared while it is in use";
+  if (move.to.driver === "qcow2") return "a qcow2 image cannot be compared while a mirror writes to it";
   if (listTravelling(world, move.id).length > 0) return "its snapshots get another driver only while it is stopped";
   if (row.disks?.some(({ volume }) => volume === move.id))
     return "an attached disk cannot be mirrored, but it can be detached meanwhile";

@@ -1,6 +1,7 @@
 /**
  * What differs for one side of a migration from or to qcow2. Disks travel raw, so the side with the image works on a raw file beside it: the
- * source exports its image to that file, and the target imports the file into its image. The machine is stopped meanwhile.
+ * source exports its image to that file, and the target imports the file into its image. The machine is stopped meanwhile,
+ * except in a mirror, which needs no such file.
  */
 import { join } from "node:path";
 import { convertsInFolder, keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/storage/migration/protocol";

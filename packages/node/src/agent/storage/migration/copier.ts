@@ -6,16 +6,16 @@ import { isShared, volumeIdOf } from "@aether/core/internal/workloads/spec/stora
 import type { Comparison } from "../../workloads/migration/comparison.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { endDiskCopy } from "../../workloads/runtime/vm/disk-copy.ts";
+import { endDiskCopy, type MachineDisk } from "../../workloads/runtime/vm/disk-copy.ts";
 import { driveOf } from "../../workloads/runtime/vm/disks.ts";
 import { migrationMonitor } from "../../workloads/runtime/vm/incoming.ts";
-import { withMonitor } from "../../workloads/runtime/vm/monitor.ts";
+import { listDrives, withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
 import { notePromotion } from "../drivers/promotion-note.ts";
 import type { VolumeSources } from "../volumes/volumes.ts";
 import { Links, readLine, writeLine, type LinkPorts } from "./links.ts";
-import { endMirroring, mirrorDisk, sealDisks } from "./mirror.ts";
+import { endMirroring, mirrorDisk, sealDisks, type Mirroring, type OpenImage } from "./mirror.ts";
 import type { Copier, Move, Pass } from "./ports.ts";
 import { Receiver, type Answer, type Request } from "./receiver.ts";
 import { Site, syncContent, type Content } from "./site.ts";
@@ -35,7 +35,7 @@ export class NodeCopier implements Copier {
   readonly #ports: CopierPorts;
   /** By migration: when this process began its last whole pass, and what it has found of a mirror. */
   readonly #passes = new Map<string, number>();
-  readonly #mirrors = new Map<string, { readonly from: Content; readonly to: Content; readonly compared: Comparison }>();
+  readonly #mirrors = new Map<string, Pick<Mirroring, "from" | "to"> & { readonly compared: Comparison }>();
 
   constructor(ports: CopierPorts) {
     this.#ports = ports;
@@ -153,15 +153,15 @@ export class NodeCopier implements Copier {
     const [source] = await this.#sites(move, "source");
     const [target] = await this.#sites(move, "target");
     const task = this.#machineOf(move);
-    const from = await source?.content();
-    if (target === undefined || from?.shape !== "disk")
-      throw new Error("the volume holds more than the machine's disk; add --cold");
-    const [snapshot] = (await source?.listSnapshots()) ?? [];
-    if (snapshot !== undefined) throw new Error(`a mirror would lose the snapshot ${snapshot}; add --cold`);
-    const to = await target.prepare(from);
+    if (source === undefined || target === undefined) throw new Error("the migration has no volume");
     const runFolder = this.#ports.launcher.runFolder(task);
     const volume = task.template.volumes.find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
     const at = { runFolder, drive: driveOf(task, volume?.name), bytesPerSecond: move.bytesPerSecond };
+    const from = source.volume.from.driver === "qcow2" ? await findOpenImage(at, signal) : await source.content();
+    if (from.shape === "tree") throw new Error("the volume holds more than the machine's disk; add --cold");
+    const [snapshot] = await source.listSnapshots();
+    if (snapshot !== undefined) throw new Error(`a mirror would lose the snapshot ${snapshot}; add --cold`);
+    const to = await target.prepare({ shape: "disk", bytes: from.bytes });
     await endDiskCopy(runFolder);
     const compared = await withMonitor(runFolder, migrationMonitor, signal, (monitor) =>
       mirrorDisk({ migration: move.id, monitor, from, to, signal }, at, onProgress),
@@ -268,6 +268,12 @@ export class NodeCopier implements Copier {
     const { fault = "" } = await this.#request(move, { t: "ask" }, signal);
     throw fault === "" ? error : new Error(`on ${move.target.node} ${fault}; on ${move.source.node} ${reasonOf(error)}`);
   }
+}
+
+async function findOpenImage({ runFolder, drive }: MachineDisk, signal: AbortSignal): Promise<OpenImage> {
+  const open = (await withMonitor(runFolder, migrationMonitor, signal, listDrives)).find(({ id }) => id === drive);
+  if (open === undefined) throw new Error(`the machine has no drive ${drive}`);
+  return { shape: "image", runFolder, bytes: open.bytes };
 }
 
 const combine = (digests: readonly (string | undefined)[]): string => hash("sha256", digests.join());

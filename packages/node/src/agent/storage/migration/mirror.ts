@@ -1,18 +1,34 @@
 /** A running machine's disk goes to another driver of its node. The commands are in QEMU's "Live Block Device Operations". */
 import type { MoveRole } from "@aether/core/internal/storage/migration/protocol";
-import { compareAll, compareRest, unequalMax, type Comparison, type DigestBlocks } from "../../workloads/migration/comparison.ts";
+import {
+  blockBytes,
+  compareAll,
+  compareRest,
+  unequalMax,
+  type Comparison,
+  type DigestBlocks,
+} from "../../workloads/migration/comparison.ts";
+import { digestOwnBlocks } from "../../workloads/migration/digests.ts";
+import { exportDrives } from "../../workloads/migration/nbd.ts";
 import { lendToEngine } from "../../workloads/runtime/vm/engine-user.ts";
 import { listDrives, type Monitor } from "../../workloads/runtime/vm/monitor.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Pass } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { syncContent, type Content } from "./site.ts";
-import { mirrorDigester } from "./workers.ts";
+import { blockDigester, mirrorDigester } from "./workers.ts";
+
+/** A qcow2 image is read through its QEMU, which has the image's tables in its cache. `bytes` is the size that the guest sees. */
+export interface OpenImage {
+  readonly shape: "image";
+  readonly runFolder: string;
+  readonly bytes: number;
+}
 
 export interface Mirroring {
   readonly migration: string;
   readonly monitor: Monitor;
-  readonly from: Content;
+  readonly from: Content | OpenImage;
   readonly to: Content;
   readonly signal: AbortSignal;
 }
@@ -79,6 +95,7 @@ export async function mirrorDisk(
     if (status === "running") tell("copy", offset, len);
     return status === "ready";
   });
+  if (from.shape === "image") await exportImageDrive(monitor, at.runFolder, at.drive);
   const comparison = await compareAll([{ id: at.drive, bytes: from.bytes }], digestBoth(mirroring), (doneBytes, unequal) => {
     if (unequal.length > unequalMax) throw new Error(`the copy differs from the disk in more than ${unequalMax} blocks`);
     tell("checksums", doneBytes, from.bytes);
@@ -88,7 +105,31 @@ export async function mirrorDisk(
   return comparison;
 }
 
+async function exportImageDrive(monitor: Monitor, runFolder: string, drive: string): Promise<void> {
+  await endExports(monitor);
+  await exportDrives(
+    monitor,
+    runFolder,
+    (await listDrives(monitor)).filter(({ id }) => id === drive),
+    false,
+  );
+}
+
+/** QEMU refuses this if it has no server. */
+const endExports = (monitor: Monitor): Promise<unknown> => monitor.ask("nbd-server-stop").catch(() => undefined);
+
+function digestImageAndCopy({ runFolder }: OpenImage, to: Content, signal: AbortSignal): DigestBlocks {
+  const digestImage = digestOwnBlocks(runFolder, signal);
+  return async (blocks) => {
+    // Both sides fill a shorter last block with zeros.
+    const whole = blocks.map((block) => ({ ...block, bytes: blockBytes }));
+    const [own, theirs] = await Promise.all([digestImage(whole), askWorker(blockDigester, { path: to.path, blocks }, signal)]);
+    return { own, theirs: JSON.parse(theirs) as readonly string[] };
+  };
+}
+
 function digestBoth({ from, to, signal }: Mirroring): DigestBlocks {
+  if (from.shape === "image") return digestImageAndCopy(from, to, signal);
   return async (blocks) =>
     JSON.parse(await askWorker(mirrorDigester, { path: from.path, copy: to.path, blocks }, signal)) as Awaited<
       ReturnType<DigestBlocks>
@@ -110,6 +151,7 @@ export async function endMirroring(monitor: Monitor, migration: string, keep: Mo
   const id = prefix + migration;
   const found = await findJob(monitor, migration);
   if (found !== undefined) {
+    await endExports(monitor);
     if (found.status !== "concluded") await monitor.ask(keep === "target" ? "job-complete" : "job-cancel", { id });
     const { error } = await watchJob(monitor, migration, ({ status }) => status === "concluded", 10);
     // The volume is the copy now, and that is whole. The guest must boot from it rather than go on with the other disk.

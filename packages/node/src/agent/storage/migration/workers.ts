@@ -196,6 +196,18 @@ export function diskDigester({ path, bytes }: DiskTask, { fs, crypto, block, zer
   fs.writeSync(1, total.digest("hex"));
 }
 
+/** Prints the digests of these blocks. */
+export function blockDigester(
+  { path, blocks }: { readonly path: string; readonly blocks: readonly Block[] },
+  { fs, crypto, block, zeros, fill, put }: BlockTools,
+): void {
+  const file = fs.openSync(path, "r");
+  const digests = blocks.map(({ offset }) =>
+    fill(file, block, offset).equals(zeros) ? "" : crypto.hash("sha256", block, "base64"),
+  );
+  put(1, Buffer.from(JSON.stringify(digests)), null);
+}
+
 /** Prints the digests of these blocks of a disk and of its mirror. Each pair is read at once, since the guest goes on writing. */
 export function mirrorDigester(
   task: { readonly path: string; readonly copy: string; readonly blocks: readonly Block[] },
