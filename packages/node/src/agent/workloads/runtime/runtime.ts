@@ -162,6 +162,8 @@ export interface Runtime {
   resume?(task: Task): Promise<void>;
   /** Whether its guest stands still, for a migration or on a full disk. */
   isPaused?(task: Task): Promise<boolean>;
+  /** Whether its guest stands still for a migration. A guest that was sent to another node does so for good. */
+  isPausedForMigration?(task: Task): Promise<boolean>;
   /** Lets a guest that stands still on a full disk try again. Resolves with the disks that are still full, in words. */
   retryFullDisks?(task: Task): Promise<readonly string[]>;
   /** Gives the disks of a running machine the sizes of the task's volumes, and tells the guest. `growDevices` comes first. */

@@ -86,6 +86,8 @@ export class MachineRuntime implements Runtime {
 
   isPaused = async (task: Task): Promise<boolean> => (await this.#whyPaused(task)) !== null;
 
+  isPausedForMigration = async (task: Task): Promise<boolean> => (await this.#whyPaused(task)) === "migration";
+
   retryFullDisks = async (task: Task): Promise<readonly string[]> =>
     this.#engine.retryFullDisks?.(task, this.#launcher.runFolder(task)) ?? [];
 

@@ -48,6 +48,13 @@ it("a guest that shuts down has no cut of power", async () => {
   expect([node.report()?.phase, node.report()?.powerCuts]).toEqual(["stopped", undefined]);
 });
 
+it("a guest that was sent to another node has no cut of power when its source ends", async () => {
+  node.machine = { isPausedForMigration: async () => true };
+  await show({ wanted: "stopped" });
+  await pass(180_000);
+  expect([node.report()?.phase, node.report()?.powerCuts]).toEqual(["stopped", undefined]);
+});
+
 it("each restart that cuts the power counts, and the next stop has the grace of the newest view", async () => {
   const template = { ...machine.template, stop: { ...stop, graceMs: 1_000 } };
   await show({ template });

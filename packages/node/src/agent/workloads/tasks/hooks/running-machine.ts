@@ -20,7 +20,7 @@ export class RunningMachineHook implements TaskHook {
   #isPollDue = true;
   /** QEMU has the sizes of the task's volumes. A new run may not: its disks can have been prepared with earlier ones. */
   #areDisksGrown = false;
-  /** The start of the run whose cut of power was counted last. */
+  /** The start of the last run whose cut of power was counted, or whose end is no cut. */
   #countedStart: number | undefined;
   #cancelTimer: (() => void) | undefined;
 
@@ -34,6 +34,10 @@ export class RunningMachineHook implements TaskHook {
     if (!isDeepStrictEqual(template, task.template)) return () => this.#takeChanges({ ...task, template });
     // A guest that is being sent must stay as it is: it may run on the target already.
     return this.#isPollDue && wanted.isOutgoing !== true ? () => this.#poll(task) : undefined;
+  }
+
+  beforeStop(task: Task, cause: StopCause): Promise<void> | undefined {
+    return task.template.vm?.engine === "qemu" && cause.why === "ordered" ? this.#excuseSentGuest(task) : undefined;
   }
 
   beforeExitReport(task: Task, exit: Exit, cause: StopCause | null): undefined {
@@ -53,6 +57,13 @@ export class RunningMachineHook implements TaskHook {
 
   close(): void {
     this.#cancelTimer?.();
+  }
+
+  /** The source of a live migration kills its QEMU, but the guest runs on at the target. */
+  async #excuseSentGuest(task: Task): Promise<void> {
+    const { ports, state } = this.#context;
+    const runtime = await ports.runtimeOf(task);
+    if ((await runtime.isPausedForMigration?.(task)) === true) this.#countedStart = state.record.startAt;
   }
 
   #explainPowerCut(task: Task): string {

@@ -36,7 +36,7 @@ export class Node {
   unplug: (force: boolean) => Promise<void> = works;
   readonly discarded: string[] = [];
   /** Laid over the runtime's methods. */
-  machine: Pick<Runtime, "retryFullDisks" | "growDisks"> = {};
+  machine: Pick<Runtime, "retryFullDisks" | "growDisks" | "isPausedForMigration"> = {};
   /** How a task ends that is killed after its grace. */
   killedBy: string | null = null;
   supervisor = this.#agent("first");
