@@ -6,6 +6,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { makeEngineSocket } from "../runtime/vm/engine-user.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
+import { fullDiskState } from "../runtime/vm/running-disks.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
 import type { Handover } from "../tasks/ports.ts";
 import { joinSockets } from "./carry.ts";
@@ -69,7 +70,9 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
       const stopped = awaitSent(control, r.handover);
       const [stoppedAt, digest] = await Promise.all([stopped, comparing, syncUntil(stopped, files)]);
       const { status } = await monitor.watch<{ status: string }>("query-status", (seen) => seen.status !== "inmigrate");
-      if (status !== "paused") throw new Error(`QEMU is in the state ${status} after it has loaded the guest`);
+      // A guest arrives in the state that it had. After the commit it repeats the write that found no room.
+      if (status !== "paused" && status !== fullDiskState)
+        throw new Error(`QEMU is in the state ${status} after it has loaded the guest`);
       // For a paused guest, `stop` only flushes QEMU's caches.
       if (drives.length > 0) await Promise.all([monitor.ask("nbd-server-stop"), monitor.ask("stop")]);
       await Promise.all(files.map((file) => file.datasync()));

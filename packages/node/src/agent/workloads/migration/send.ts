@@ -96,6 +96,8 @@ export async function sendMachine(s: Sending): Promise<void> {
     const sendRestInPause = await snapshots?.sendPresent();
     const compareInPause = s.limits.verify ? await compareDisks(s, drives) : undefined;
     await sendMemory(s, drives.length);
+    // A guest that stood still on a full disk has sent no such event.
+    if (stoppedAt === 0) stoppedAt = performance.now();
     s.onSwitchover();
     if (s.handover !== undefined) control.sendList("connections", await s.handover.readConnections());
     await endMirrors(monitor, drives);

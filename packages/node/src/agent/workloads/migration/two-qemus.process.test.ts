@@ -87,6 +87,27 @@ describe.skipIf(!has(qemu))("a transfer between two QEMUs (needs QEMU)", { timeo
     expect(drive?.bitmaps).toMatchObject([{ name: "aether-backup-1-root", count: 3 * MiB, recording: true, busy: false }]);
   });
 
+  it("takes a guest that is paused on a full disk, whose write succeeds on the target", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "aether-full-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    // The BIOS only halts, and each write to the source's disk fails with ENOSPC.
+    writeFileSync(join(folder, "bios"), Buffer.alloc(65_536, 0xf4));
+    writeFileSync(join(folder, "full"), '[inject-error]\nevent = "write_aio"\niotype = "write"\nerrno = "28"\n');
+    const pc = ["-machine", "type=pc", "-nodefaults", "-bios", join(folder, "bios"), "-device", "ide-hd,drive=root,bus=ide.0"];
+    const full = ["-set", `drive.root.file=blkdebug:${folder}/full:disk`];
+    const machines = Promise.all([startQemu(1, ...pc, ...full), startQemu(0, ...pc, "-S", "-incoming", "defer")]);
+    const [source, target] = await machines;
+    // The monitor sends the IDE controller a write of sevens to the first sector, as a guest would.
+    const command = ["b 0x1f6 0xe0", "b 0x1f2 1", "b 0x1f3 0", "b 0x1f4 0", "b 0x1f5 0", "b 0x1f7 0x30"];
+    for (const output of [...command, ...Array.from({ length: 128 }, () => "w 0x1f0 0x07070707")])
+      await source.monitor.ask("human-monitor-command", { "command-line": `o /${output}` });
+    await expect.poll(() => source.monitor.ask("query-status"), { timeout: 10_000 }).toMatchObject({ status: "io-error" });
+    expect((await migrate(ignore, undefined, machines)).isEqual).toBe(true);
+    await target.monitor.ask("cont");
+    await expect.poll(() => readFileSync(target.disk)[0], { timeout: 10_000 }).toBe(7);
+    expect(await target.monitor.ask("query-status")).toMatchObject({ status: "running" });
+  });
+
   it("says so when it has copied no disk", async () => {
     expect((await migrate(ignore, () => false)).digests).toEqual([noDisksDigest, noDisksDigest]);
   });
