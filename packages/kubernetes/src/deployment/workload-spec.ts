@@ -1,7 +1,7 @@
 /** From an object's spec to a workload's, by the reader of workload files: so it has the same defaults and the same checks. */
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { isRecord } from "@aether/core/internal/kernel/json";
-import { hasMachineDisks, withDiskDrivers } from "@aether/core/internal/workloads/file/machine-disks";
+import { dependsOnCluster, withMachineDefaults } from "@aether/core/internal/workloads/file/machine-disks";
 import { readWorkloadTree, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { sectionsByName } from "@aether/core/internal/workloads/file/schema";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
@@ -25,8 +25,8 @@ export async function buildSpec(
   existing = before,
 ): Promise<WorkloadSpec> {
   const { file: written, sources } = parseSpec(spec, marks);
-  const featureLevel = hasMachineDisks(written) ? (await aether.cluster.level()).featureLevel : 0;
-  const file = withDiskDrivers(written, { featureLevel, existing });
+  const featureLevel = dependsOnCluster(written) ? (await aether.cluster.level()).featureLevel : 0;
+  const file = withMachineDefaults(written, { featureLevel, existing });
   const { tenant } = aether.access();
   const named = digestOf(canonicalJson(sources));
   const pin = async ({ key, text }: (typeof sources)[number]) => {

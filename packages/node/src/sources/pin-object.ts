@@ -9,7 +9,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import type { World } from "@aether/core/internal/kernel/world";
 import { resolveName } from "@aether/core/internal/workloads/names/resolve";
 import { visibleWorkload } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
-import { fitToCluster, hasMachineDisks, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
+import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 
@@ -23,7 +23,7 @@ export async function pinObject(
   const specs = new Map<ParsedWorkload, WorkloadSpec>();
   const policies = new Map<ParsedScaling, ScalingPolicy>();
   for (const [at, workload] of workloads.entries()) {
-    const isMachine = kind === "workload" && hasMachineDisks(workload.file);
+    const isMachine = kind === "workload" && dependsOnCluster(workload.file);
     const fitted = isMachine ? fitToCluster(workload, await readCluster(name)) : await fit?.(at, readCluster);
     specs.set(workload, await pinWorkload(fitted ?? workload, at));
   }

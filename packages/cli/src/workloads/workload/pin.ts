@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { parentOf } from "@aether/core/internal/storage/job/state";
-import { fitToCluster, hasMachineDisks, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
+import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
@@ -23,6 +23,7 @@ import { readWorkload } from "../../base/placement/read.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { warn } from "./warnings.ts";
 
 /** What has been asked or hashed for earlier workloads of the same command. So a name stands for one version in all of them. */
 export type Pins = Map<string, Promise<unknown>>;
@@ -140,9 +141,14 @@ async function isUnneededImage(path: string, known: Pinned["image"], unneeded: r
   return (await digestOfFile(path)) === known.digest;
 }
 
-/** A machine's file leaves the driver of its disks, and images that are gone, to the cluster. */
-export const fitFile = async (parsed: ParsedWorkload, connection: Connection): Promise<ParsedWorkload> =>
-  hasMachineDisks(parsed.file) ? fitToCluster(parsed, await readClusterFacts(connection, parsed.name)) : parsed;
+/** A machine's file leaves the driver of its disks, the grace of a singleton, and images that are gone, to the cluster. */
+export async function fitFile(parsed: ParsedWorkload, connection: Connection, shell: Shell): Promise<ParsedWorkload> {
+  if (!dependsOnCluster(parsed.file)) return parsed;
+  const fitted = fitToCluster(parsed, await readClusterFacts(connection, parsed.name));
+  // The file's own warnings have been printed.
+  warn(shell, fitted.warnings?.slice(parsed.warnings?.length));
+  return fitted;
+}
 
 const isGoneImage = (file: ParsedWorkload["file"], { key, from, text }: Source): boolean =>
   from === "file" && isDiskImage(file, key) && !existsSync(text);

@@ -36,7 +36,7 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
   withWorkloads(call, shell, async (connection) => {
     const { api } = connection;
     const { name } = parsed;
-    const spec = await pinnedSpec(await fitFile(parsed, connection), connection, shell, true);
+    const spec = await pinnedSpec(await fitFile(parsed, connection, shell), connection, shell, true);
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const stakes = await readStakes(api, DeclareWorkload.unparsed(name, { spec }));
     const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
@@ -69,7 +69,7 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     return printResult(call, shell, { name, spec, sources, warnings }, words);
   }
   await withWorkloads(call, shell, async (connection) => {
-    const spec = await pinnedSpec(await fitFile(parsed, connection), connection, shell, false);
+    const spec = await pinnedSpec(await fitFile(parsed, connection, shell), connection, shell, false);
     const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const unfit = warn(shell, await listFitWarnings(connection.api, { kind: "workload", name, spec }, [spec]));
     const before = await readWorkload(connection.api, name).catch((error: unknown) => {

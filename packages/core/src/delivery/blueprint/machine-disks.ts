@@ -1,5 +1,5 @@
-/** Gives the disks of a blueprint's machines their drivers, by the rule of workloads/file/machine-disks.ts. */
-import { hasMachineDisks, withDiskDrivers, type ClusterFacts } from "../../workloads/file/machine-disks.ts";
+/** Gives a blueprint's machines their drivers and their grace, by the rule of workloads/file/machine-disks.ts. */
+import { dependsOnCluster, withMachineDefaults, type ClusterFacts } from "../../workloads/file/machine-disks.ts";
 import type { ParsedWorkload } from "../../workloads/file/parse.ts";
 import { joinFullName } from "../../workloads/names/names.ts";
 import type { Blueprint } from "./parse.ts";
@@ -13,9 +13,9 @@ type Part = Pick<ParsedService, "name" | "renamedFrom" | "mounts" | "workload">;
 /** `part` is a service or a job. */
 export async function fitPart(blueprint: Blueprint, part: Part, readCluster: ReadCluster): Promise<ParsedWorkload> {
   const { workload, mounts = [] } = part;
-  if (!hasMachineDisks(workload.file)) return workload;
+  if (!dependsOnCluster(workload.file)) return workload;
   const mounted = mounts.map(({ name }) => name);
-  return { ...workload, file: withDiskDrivers(workload.file, await findPart(blueprint, part, readCluster), mounted) };
+  return { ...workload, file: withMachineDefaults(workload.file, await findPart(blueprint, part, readCluster), mounted) };
 }
 
 /** The machine may still have the names from before a rename. */

@@ -52,12 +52,13 @@ export function withDependentDefaults(file: WorkloadFile): FilledFile {
   return Object.assign({}, file, defaults, spreadKeys(file), ofMachine);
 }
 
-/** The default stays as it was released, because another one would restart each such machine when its file is next run. */
-export function shortGraceWarnings(file: WorkloadFile): readonly string[] {
-  if (inferKind(file) !== "vm" || file.stop?.grace !== undefined) return [];
+export const machineStopGraceMs = defaultsByKind.vm.stopGraceMs;
+
+/** Whether the file alone gives a machine the short grace of a singleton, as it was released. machine-disks.ts gives a new one more. */
+export function hasShortMachineGrace(file: WorkloadFile): boolean {
+  if (inferKind(file) !== "vm" || file.stop?.grace !== undefined) return false;
   const { stop } = withDependentDefaults(file) as Required<WorkloadFile>;
-  if (stop.grace !== leasedStopGraceMs) return [];
-  return ['the guest gets only 8s to shut down before its power is cut; for more, write grace = "3m" in [stop]'];
+  return stop.grace === leasedStopGraceMs;
 }
 
 /** Without `kind`, any key of a machine makes a vm, even beside `image`. Otherwise `image` or `[build]` makes a container. */

@@ -43,6 +43,37 @@ describe("a machine's disks without a driver", () => {
   });
 });
 
+describe("a highly available machine without a grace in its file", () => {
+  const parsed = parse(root, "singleton = true");
+  const graceOf = ({ template }: WorkloadSpec) => template.stop.graceMs;
+
+  it("gets that of other machines, also without a volume, and keeps it when the file is applied again", () => {
+    const spec = fit(parsed);
+    expect([graceOf(spec), fit(parsed, spec)]).toEqual([30_000, spec]);
+    expect(graceOf(fit(parse("", "singleton = true", image.digest)))).toBe(30_000);
+    expect(graceOf(fit(parse(root, 'singleton = true\n[stop]\ngrace = "8s"')))).toBe(8_000);
+  });
+
+  it("stays as it is in a machine of 0.6.0, which is told so, and below feature level 7", () => {
+    const existing = toSpec(parsed.file, { image });
+    expect([graceOf(existing), fit(parsed, existing), fit(parsed, undefined, 6)]).toEqual([8_000, existing, existing]);
+    expect(fitToCluster(parsed, { featureLevel: 7, existing }).warnings).toEqual([expect.stringContaining("only 8s")]);
+  });
+});
+
+it("[backup] can name all 16 disks of a machine", () => {
+  const names = Array.from({ length: 16 }, (_, at) => `disk${at}`);
+  const disks = names.map((name) => `{ name = "${name}", size = "1GiB" }`).join();
+  const spec = fit(
+    parse(
+      disks,
+      `[backup]\nrepository = "/mnt/backups"\npassword = "\${secrets:backup}"\nvolumes = ${JSON.stringify(names)}`,
+      image.digest,
+    ),
+  );
+  expect(spec.backup?.volumes).toEqual(names);
+});
+
 describe("an image that is gone", () => {
   const existing = fit(parse(root));
   const knownFor = (source: string) => fitToCluster(parse(root, "", source), { featureLevel: 7, existing }).knownImages;

@@ -1,11 +1,13 @@
 /**
- * What a machine's file leaves to the cluster that it is run in: the driver of its disks, and images whose files are gone. The file alone
- * still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
+ * What a machine's file leaves to the cluster that it is run in: the driver of its disks, the grace of a singleton, and images whose files
+ * are gone. The file alone still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
  */
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { artifactsOfInstances } from "../spec/artifacts.ts";
 import { firmwarePath } from "../spec/firmware.ts";
+import { leasedStopGraceMs } from "../spec/lease.ts";
 import { specFaults } from "../spec/rules.ts";
+import { hasShortMachineGrace, machineStopGraceMs } from "./dependent-defaults.ts";
 import { isDiskImage, type ParsedWorkload, type Source } from "./parse.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { inferKind, toSpec } from "./to-spec.ts";
@@ -19,13 +21,17 @@ export interface ClusterFacts {
   readonly usedVolumes?: readonly string[];
 }
 
+const hasMachineDisks = (file: WorkloadFile): boolean => inferKind(file) === "vm" && (file.volumes ?? []).length > 0;
+
 /** Only then does the caller have to ask the cluster. */
-export const hasMachineDisks = (file: WorkloadFile): boolean => inferKind(file) === "vm" && (file.volumes ?? []).length > 0;
+export const dependsOnCluster = (file: WorkloadFile): boolean => hasMachineDisks(file) || hasShortMachineGrace(file);
+
+const shortGraceWarning = 'the guest gets only 8s to shut down before its power is cut; for more, write grace = "3m" in [stop]';
 
 export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): ParsedWorkload {
-  if (!hasMachineDisks(workload.file)) return workload;
+  if (!dependsOnCluster(workload.file)) return workload;
   const { featureLevel, existing, usedVolumes = [] } = facts;
-  const file = withDiskDrivers(workload.file, facts);
+  const file = withMachineDefaults(workload.file, facts);
   const known = workload.sources.flatMap((source) => {
     const image = existing && isDiskImage(file, source.key) ? findKnownImage(file, source, existing) : undefined;
     return image === undefined ? [] : [[source.key, image] as const];
@@ -34,19 +40,27 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
   const spec = toSpec(file, knownImages);
   const needed = artifactsOfInstances(workload.name, spec, spec.template, (id) => featureLevel >= 7 && usedVolumes.includes(id));
   const unneededImages = known.flatMap(([, { digest }]) => (needed.some((each) => each.digest === digest) ? [] : digest));
-  return { ...workload, file, knownImages, unneededImages };
+  const fitted = { ...workload, file, knownImages, unneededImages };
+  if (featureLevel < 7 || !hasShortMachineGrace(file)) return fitted;
+  return { ...fitted, warnings: [...(workload.warnings ?? []), shortGraceWarning] };
+}
+
+/** The one rule for workload files, blueprints and Kubernetes. `mounted` are the volumes of the machine's application. */
+export const withMachineDefaults = (file: WorkloadFile, facts: ClusterFacts, mounted: readonly string[] = []): WorkloadFile =>
+  withUsualGrace(withDiskDrivers(file, facts, mounted), facts);
+
+/** A machine that has the short grace keeps it, so that its unchanged file changes nothing. */
+function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {
+  if (featureLevel < 7 || !hasShortMachineGrace(file) || existing?.template.stop.graceMs === leasedStopGraceMs) return file;
+  return { ...file, stop: { ...file.stop, grace: machineStopGraceMs } };
 }
 
 /**
  * A disk without a driver gets qcow2, whose snapshots take a moment on any file system. A disk that exists keeps its driver, and a machine
  * with other drivers gets no qcow2 disk unasked. An entry that names another's volume means data that is there already, and so do
- * `mounted`, the volumes of the machine's application. This is the one rule for workload files, blueprints and Kubernetes.
+ * `mounted`.
  */
-export function withDiskDrivers(
-  file: WorkloadFile,
-  { featureLevel, existing }: ClusterFacts,
-  mounted: readonly string[] = [],
-): WorkloadFile {
+function withDiskDrivers(file: WorkloadFile, { featureLevel, existing }: ClusterFacts, mounted: readonly string[]): WorkloadFile {
   if (featureLevel < 7 || !hasMachineDisks(file)) return file;
   const present = existing?.template.volumes.filter(({ path, ofApplication }) => path !== firmwarePath && !ofApplication) ?? [];
   const volumes = (file.volumes ?? []).map((entry) => {

@@ -5,7 +5,6 @@ import { splitZone } from "../spec/cron.ts";
 import { isName } from "../spec/keys/values.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
-import { shortGraceWarnings } from "./dependent-defaults.ts";
 import { liveBackupWarnings } from "./live-backup.ts";
 import { locateKey } from "./locate-key.ts";
 import { misspelling } from "./misspelt-reference.ts";
@@ -46,7 +45,7 @@ export function parseWorkloadFile(text: string, around: FileEnvironment, default
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
 export function readWorkloadTree(tree: Record<string, unknown>, around: FileEnvironment, defaultName: string) {
   const { reader, file } = readWithReferences(tree, around);
-  const warnings = [...reader.notes, ...slippedKeyWarnings(file), ...liveBackupWarnings(file), ...shortGraceWarnings(file)];
+  const warnings = [...reader.notes, ...slippedKeyWarnings(file), ...liveBackupWarnings(file)];
   if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
     warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: collectSources(file, around), warnings };

@@ -23,6 +23,7 @@ export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...level7Volumes(spec.template),
   ...level7Values(spec.template),
   ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
+  ...((spec.backup?.volumes?.length ?? 0) > plainVolumesMax ? [`more than ${plainVolumesMax} volumes in [backup]`] : []),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
 

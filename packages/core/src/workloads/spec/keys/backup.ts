@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, text } from "../../../kernel/fields.ts";
+import { machineDisksMax } from "../storage.ts";
 import {
   convertedByCode,
   field,
@@ -88,8 +89,8 @@ const backupKeys = {
     tenants: free,
   },
   volumes: {
-    ...key(is.names(Name, 8), '["data"]', "all", "The volumes that the schedules are for."),
-    stored: field("volumes", optional(listOf(text(40), 8))),
+    ...key(is.names(Name, machineDisksMax), '["data"]', "all", "The volumes that the schedules are for."),
+    stored: field("volumes", optional(listOf(text(40), machineDisksMax))),
     tenants: free,
   },
   exclude: {

@@ -76,7 +76,7 @@ const stopKeys = {
     ...key(
       is.duration(0, 3_600_000),
       '"5s"',
-      '`"10s"`; 30s for a vm; 8s for a singleton',
+      '`"10s"`; 8s for a singleton; 30s for a new vm',
       "Then it is killed. A singleton whose node has lost its lease gets at most 7s.",
     ),
     stored: field("graceMs", between(0, 3_600_000)),
