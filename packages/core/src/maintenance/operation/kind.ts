@@ -70,7 +70,10 @@ export interface Kind<Spec = unknown, Params = unknown> {
 export type Conflict = (node: string, busy: ReadonlySet<string>) => string | null;
 
 /** A kind without a drain stops no workload, so a node that is off duty takes nothing from its budget. */
-export const drains = ({ steps }: Kind): boolean => steps.some(({ effect }) => effect === "drain");
+export const drains = <S, P>({ steps }: Kind<S, P>): boolean => steps.some(({ effect }) => effect === "drain");
+
+/** Whether an operation with this spec stops the instances on its nodes. */
+export const stopsInstances = <S, P>(kind: Kind<S, P>, spec: S): boolean => drains(kind) && kind.staysUp?.(spec) !== true;
 
 export interface Step<Spec = unknown, Params = unknown> {
   /** Unique in its kind, the way back included. It is stored. */

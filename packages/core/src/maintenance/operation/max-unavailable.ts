@@ -11,7 +11,7 @@ import type { World } from "../../kernel/world.ts";
 import { nodeReboots, reboots } from "../reboot/state.ts";
 import { copyConflict } from "./copy-conflict.ts";
 import { TargetStepBegun } from "./events.ts";
-import { drains, type Conflict } from "./kind.ts";
+import { stopsInstances, type Conflict } from "./kind.ts";
 import { beginTarget, type Move, type Pass } from "./move-target.ts";
 import { isMember, leaderOf } from "./node-state.ts";
 import { availabilityConflict, carriesPrimary } from "./service-order.ts";
@@ -89,15 +89,13 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   return { moves, blocker: blockers[0] ?? (isOverBudget ? budgetBlocker(pass, others) : null) };
 }
 
-function conflictsOf(pass: Pass): readonly Conflict[] {
-  const { world, operation } = pass;
-  const own = operation.kind.conflicts?.(world, operation.row.spec) ?? [];
-  return stopsInstances(pass) ? [...own, copyConflict(world), availabilityConflict(world)] : own;
+function conflictsOf({ world, operation: { kind, row } }: Pass): readonly Conflict[] {
+  const own = kind.conflicts?.(world, row.spec) ?? [];
+  return stopsInstances(kind, row.spec) ? [...own, copyConflict(world), availabilityConflict(world)] : own;
 }
 
-const stopsInstances = ({ operation: { kind, row } }: Pass): boolean => drains(kind) && kind.staysUp?.(row.spec) !== true;
-
-const goesLast = (pass: Pass, { node }: TargetRow): boolean => stopsInstances(pass) && carriesPrimary(pass.world, node);
+const goesLast = ({ world, operation: { kind, row } }: Pass, { node }: TargetRow): boolean =>
+  stopsInstances(kind, row.spec) && carriesPrimary(world, node);
 
 const countUnprepared = ({ operation }: Pass): number =>
   operation.count("pending", operation.row.wave) + operation.count("preparing", operation.row.wave);

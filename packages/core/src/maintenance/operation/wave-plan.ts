@@ -11,7 +11,7 @@ import { jsonFault } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
 import { reboots } from "../reboot/state.ts";
 import { OperationApproved, OperationRequested, paramsBytesMax, specBytesMax, TargetPlanned } from "./events.ts";
-import type { Kind } from "./kind.ts";
+import { stopsInstances, type Kind } from "./kind.ts";
 import { isDrainedBy, isMember, leaderOf } from "./node-state.ts";
 import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
 import { carriesPrimary } from "./service-order.ts";
@@ -57,8 +57,8 @@ export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: Ope
     const domain = policy.failureDomain === null ? "" : (agent?.profile.labels[policy.failureDomain] ?? "");
     planned.push({ node, incarnation: agent?.incarnation ?? 0, domain, ...(params !== undefined && { params }) });
   }
-  const stopsInstances = kind.steps.some(({ effect }) => effect === "drain") && kind.staysUp?.(request.spec) !== true;
-  const waves = kind.together === true ? [planned] : cutIntoWaves(world, kind.name, planned, policy, stopsInstances);
+  const putsPrimariesLast = stopsInstances(kind, request.spec);
+  const waves = kind.together === true ? [planned] : cutIntoWaves(world, kind.name, planned, policy, putsPrimariesLast);
   return { digest: hash("sha256", canonicalJson([kind.name, request.spec, policy, waves])).slice(0, 16), policy, waves };
 }
 
@@ -184,9 +184,9 @@ function cutIntoWaves(
   kind: string,
   planned: readonly PlannedTarget[],
   policy: Policy,
-  stopsInstances: boolean,
+  putsPrimariesLast: boolean,
 ): readonly (readonly PlannedTarget[])[] {
-  const goesLast = (node: string): boolean => stopsInstances && carriesPrimary(world, node);
+  const goesLast = (node: string): boolean => putsPrimariesLast && carriesPrimary(world, node);
   const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
   const byName = planned.toSorted((a, b) => compare(a.domain, b.domain) || compare(a.node, b.node));
   // A node that an earlier failure has left drained uses the budget until its own turn, so nothing could go before it.
