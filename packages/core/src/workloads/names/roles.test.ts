@@ -3,6 +3,7 @@ import { wantedAddress } from "../../delivery/discovery/wanted-address.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { asWritten } from "../spec/bindings.ts";
+import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { workloads } from "../workload/state.ts";
 
 const ports = 'ports = [{ name = "sql", protocol = "tcp" }, { name = "api" }]';
@@ -55,4 +56,10 @@ it.each([
 
 it("refuses roles below feature level 7", () => {
   expect(new StakesBench(6).plan({ "db.toml": workloadText(withRoles) }).join()).toContain("[[roles]]");
+});
+
+it("keeps a workload with roles off an older agent, which could not read its placement", () => {
+  const bench = new StakesBench();
+  bench.run({ "db.toml": workloadText(withRoles) });
+  expect(requiredCapabilities(templateOf(bench, "db"), undefined)).toContain("level-7:[[roles]]");
 });

@@ -17,6 +17,7 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   levelNeeds.push(...[...level7Values(template), ...listMachineKeys(template)].map((key) => `level-7:${key}`));
   levelNeeds.push(...listLimitKeys(template).map((key) => `level-7:${key}`));
   if (template.peers !== undefined) levelNeeds.push("level-7:[peers]");
+  if (template.roles !== undefined) levelNeeds.push("level-7:[[roles]]");
   if (template.stop.before !== undefined) levelNeeds.push("level-7:stop.before");
   levelNeeds.push(...level7References(template).map((key) => `level-7:${key}`));
   if (needsPeerAddress(template)) levelNeeds.push(`${peerAddressNeed}:${template.kind}`);
