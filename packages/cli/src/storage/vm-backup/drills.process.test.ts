@@ -27,6 +27,8 @@ function declare(drillKeys: string): Promise<string> {
 kernel = "${imageFiles["vmlinuz"]}"
 initrd = "${imageFiles["initrd"]}"
 image = "${imageFiles["disk.raw"]}"
+tpm = true
+tpm_key = "\${secrets:pc/tpm}"
 cpu = 0.8
 memory = "160MiB"
 stop = { grace = "2s" }
@@ -42,7 +44,7 @@ ${drillKeys}`;
   return typed("aether run pc.toml");
 }
 
-describe.skipIf(!canRunGuests || !has("restic"))("a machine's backup on a cluster", { timeout: 400_000 }, () => {
+describe.skipIf(!canRunGuests || !has("restic") || !has("swtpm"))("a machine's backup on a cluster", { timeout: 400_000 }, () => {
   beforeAll(async () => {
     buildImage();
     mkdirSync(at("repository"));
@@ -53,7 +55,8 @@ describe.skipIf(!canRunGuests || !has("restic"))("a machine's backup on a cluste
     await typed(
       "AETHER_VM_NETWORK=isolated aether cluster bootstrap one.toml && printf sesame | aether secret set backup/password -",
     );
-    await declare('drill_check = "grep -q first /data/note"\ndrill_timeout = "90s"');
+    await typed("openssl rand -hex 32 | aether secret set pc/tpm -");
+    await declare('drill_check = "test -e /dev/tpm0 && grep -q first /data/note"\ndrill_timeout = "90s"');
     await typed("aether exec pc -- sh -c 'echo first >/data/note' && aether workload backup create pc");
     await typed("aether exec pc -- sh -c 'echo second >/data/note'");
   }, 600_000);
@@ -65,7 +68,7 @@ describe.skipIf(!canRunGuests || !has("restic"))("a machine's backup on a cluste
 
   it("passes a drill whose check sees the backup's data, while the machine runs on", async () => {
     expect(await typed("aether workload backup verify pc")).toMatch(/backup \w{8} passed its drill on/);
-    expect(await typed("aether workload backup list pc")).toContain("passed its drill");
+    expect(await typed("aether workload backup list pc 2>&1")).toContain("passed its drill");
     expect([await note(), await copiesOnNodes()]).toEqual(["second", "backup-copies"]);
   });
 
@@ -116,9 +119,10 @@ describe.skipIf(!canRunGuests || !has("restic"))("a machine's backup on a cluste
 
   it("raises the alert when a scheduled drill fails", async () => {
     await declare('drill_check = "false"\ndrill_timeout = "1s"\ndrill_schedule = "* * * * *"');
+    await expect.poll(() => typed("aether workload backup list pc -o json"), slowly).toMatch(/"dueAt": ?\d/);
     await expect
       .poll(() => typed("aether alert list -o json"), slowly)
       .toContain("the last drill of the backups of volume pc.0.root has failed");
-    expect(await typed("aether workload backup list pc")).toMatch(/warning: .*the drill of backup \w{8} failed: after 1 s/);
+    expect(await typed("aether workload backup list pc 2>&1")).toMatch(/warning: .*the drill of backup \w{8} failed: after 1 s/);
   });
 });
