@@ -16,7 +16,10 @@ import { digestOf, labelKeys, type Marks } from "./marks.ts";
 export const specDigest = ({ desiredState: _state, deletionPolicy: _policy, ...spec }: DeploymentSpec): string =>
   digestOf(canonicalJson(spec));
 
-/** `before`: the workload's present spec. `existing`: also that of a removed one, whose disks keep their drivers. Throws an {@link Interruption} for a spec with faults. */
+/**
+ * `before`: the workload's present spec. `existing`: also that of a removed one, whose disks keep their drivers.
+ * Throws an {@link Interruption} for a spec with faults.
+ */
 export async function buildSpec(
   aether: Aether,
   spec: DeploymentSpec,

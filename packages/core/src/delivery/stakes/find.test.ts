@@ -65,6 +65,15 @@ describe("a workload's file", () => {
     expect(scaled(1)).toEqual({ lines: [unused.replace("db.0", "db.1")], asks: [] });
   });
 
+  it("says nothing of a new member of a group, but still of a group's renamed volume", () => {
+    const group = (replicas: number, volume: string) => ({
+      "db.toml": workloadText(`replicas = ${replicas}\npeers = { keep_emptied = true }\n${volumeText(volume)}`),
+    });
+    const bench = withFiles(group(1, "data"));
+    expect(bench.stakes(group(2, "data"), owned)).toEqual({ lines: [], asks: [] });
+    expect(bench.stakes(group(1, "pgdata"), owned).lines).toContain("volume db.0.pgdata starts empty; the data is in db.0.data");
+  });
+
   it("asks about a renamed volume while it has no instances, which would start empty later", () => {
     const bench = withFiles(database);
     bench.run({ "db.toml": workloadText(`replicas = 0\n${volumeText()}`) }, owned);

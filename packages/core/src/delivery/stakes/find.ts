@@ -181,7 +181,11 @@ function findEmpty(
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
       const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
       const ofFirstInstance = after.get(volumes, firstId)?.row.used === true ? firstId : undefined;
-      const insteadOf = renamed ?? left ?? leftEarlier ?? ofFirstInstance;
+      const predecessor = renamed ?? left ?? leftEarlier;
+      // A new member of a group is meant to start empty: its peers give it the data.
+      const joinsPeers = next.spec.template.peers !== undefined && ofFirstInstance !== undefined;
+      if (joinsPeers && predecessor === undefined) return [];
+      const insteadOf = predecessor ?? ofFirstInstance;
       if (isSeeded && insteadOf === undefined) return [];
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;

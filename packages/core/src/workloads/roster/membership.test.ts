@@ -103,17 +103,35 @@ it("a member that has lost its data leaves and joins, and founds nothing while t
   expect(service.passHook()).toBe("established joiner established");
 });
 
+it("with keep_emptied a member that has lost its data starts without a hook, and leaves only when the service shrinks", () => {
+  const service = Service.formed(3, { ...hooks, keepEmptied: true });
+  expect(service.show(down, empty, empty)).toBe("established joiner joiner");
+  expect([service.due(), service.listed()]).toEqual([undefined, [0, 1, 2]]);
+  service.scale(2);
+  expect(service.due()).toEqual({ kind: "leave", slot: 2 });
+});
+
+it("keep_emptied frees a member that already waits for the hook leave", () => {
+  const service = Service.formed(3, hooks);
+  service.show(ready, empty, ready);
+  service.group = { ...service.group, settings: { ...service.group.settings, keepEmptied: true } };
+  expect(service.show(ready, empty, ready)).toBe("established joiner established");
+});
+
 it("members that a restore gives their data back need no hook, for which there would be no quorum", () => {
   const service = Service.formed(3, hooks);
   expect(service.show(empty, empty, down)).toBe("emptied emptied established");
   expect(service.show(withData, withData, withData)).toBe("established established established");
 });
 
-it.each([hooks, {}])("the group is founded again when its last member has lost its data", (settings) => {
-  const service = Service.formed(3, settings);
-  expect(service.show(empty, empty, down)).not.toContain("founder");
-  expect(service.show(empty, empty, empty)).toBe("founder founder founder");
-});
+it.each([hooks, {}, { ...hooks, keepEmptied: true }])(
+  "the group is founded again when its last member has lost its data",
+  (settings) => {
+    const service = Service.formed(3, settings);
+    expect(service.show(empty, empty, down)).not.toContain("founder");
+    expect(service.show(empty, empty, empty)).toBe("founder founder founder");
+  },
+);
 
 it("founders that never formed a group stay founders, and go without a hook", () => {
   const service = new Service(3, hooks);

@@ -8,7 +8,7 @@
  * | adding | waits for the hook `join` |
  * | joiner | is known to the group, and has not been ready yet |
  * | established | has been ready |
- * | emptied | has lost its data, and waits for the hook `leave` |
+ * | emptied | has lost its data, and waits for the hook `leave`. With `keep_emptied` it is a joiner at once |
  *
  * The steps run in this order, so that one pass takes each as far as it can go:
  * 1. The hook that has passed takes effect.
@@ -105,6 +105,7 @@ function dropWithoutHook(peers: readonly Peer[], { settings, replicas }: Group):
   const runsLeave = settings.leave !== undefined && peers.some(({ membership }) => membership === "established");
   return peers.flatMap((peer) => {
     if (peer.slot >= replicas) return runsLeave && peer.membership !== "outside" ? peer : [];
+    if (peer.membership === "emptied" && settings.keepEmptied === true) return { ...peer, membership: "joiner" };
     if (peer.membership === "emptied" && settings.leave === undefined) return outsider(peer.slot);
     return peer.membership === "adding" && settings.join === undefined ? { ...peer, membership: "joiner" } : peer;
   });

@@ -290,7 +290,7 @@ function nodeText(world: World, { node, ended }: PlacementRow, state: PlacementS
 
 const stopTexts: Readonly<Record<StopReason, string>> = {
   unwanted: "",
-  updated: "makes way for a new revision",
+  updated: "makes way for an update or a restore",
   moved: "leaves this node",
   replaced: "replaced on another node",
   preempted: "preempted by a workload of higher priority",

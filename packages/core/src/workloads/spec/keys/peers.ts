@@ -34,6 +34,11 @@ const peersKeys = {
     stored: field("leave", optional(Words)),
     tenants: free,
   },
+  keep_emptied: {
+    ...key(is.truth, "true", "both hooks run", "A member that has lost its data stays in the group: neither hook runs for it."),
+    stored: field("keepEmptied", optional(Schema.Boolean)),
+    tenants: free,
+  },
   hook_timeout: {
     ...key(is.duration(100), '"10m"', '`"1m"`', "Then a hook is killed. One that has failed is tried again."),
     stored: field("hookTimeoutMs", between(100, dayMs), { default: 60_000 }),

@@ -35,6 +35,7 @@ describe("an instance with [peers]", () => {
     await show(waiting);
     await pass(600_000);
     expect([node.runs(), node.report()]).toMatchObject([false, { peerData: "none", host: "10.0.0.7" }]);
+    expect(node.report()?.message).toBe("it waits for its turn to start");
     await show(admitted);
     await show({ ...waiting, admission: { slots: [0, 1, 2], isFounder: false } });
     await pass(60_000);

@@ -63,7 +63,9 @@ export class PeersHook implements TaskHook {
     const peerData = state.record.report.peerData ?? (await ports.resources.inspectPeerData?.(task)) ?? "none";
     // The name then resolves before the program starts. An address in the private network is reported with the start.
     const host = needsPeerAddress(task.template) && ports.linksOf?.(task) !== undefined ? "" : task.host;
-    state.report({ peerData, host, message: "it waits for its turn to join its peers" });
+    // A member with data is admitted at once. Only the leader knows whether another founds the group, joins it, or is merely updated.
+    const message = peerData === "data" ? "" : "it waits for its turn to start";
+    state.report({ peerData, host, message });
     return false;
   }
 
