@@ -30,6 +30,18 @@ export function validateConversion(
   return reject("conflict", "only a virtual machine under QEMU can use qcow2", "name another driver");
 }
 
+/** For a root disk whose firmware's state would have to leave its own volume, or get one. Only the latter survives a restore. */
+export function firmwareRefusal({ id, row }: Volume, to: Storage, hasFirmwareVolume: boolean): Rejection {
+  const restore = `aether volume restore NEW_VOLUME --from-volume ${id}`;
+  return reject(
+    "conflict",
+    `${id} is a root disk, and ${to.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
+    hasFirmwareVolume
+      ? `name qcow2, zfs or lvm; or restore its backup into a new machine on ${to.driver}, which has new variables and a new TPM: ${restore}`
+      : `name folder, shared or nfs; or restore its backup into a new machine on qcow2: ${restore}`,
+  );
+}
+
 /** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
 export function whyNotReceiver(world: World, move: VolumeMove, source: string, node: string): string | null {
   const isOlder = agentLevelOf(world, node) < level;

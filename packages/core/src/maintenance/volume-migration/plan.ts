@@ -59,7 +59,7 @@ import {
   type Member,
 } from "../../workloads/scheduler/volume-group.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
-import { validateConversion, whyNotReceiver } from "./conversion.ts";
+import { firmwareRefusal, validateConversion, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
@@ -270,12 +270,8 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     );
   // A file that names the new driver would gain or lose the firmware's volume, and the machine would boot with an empty TPM.
   const entry = entryOfVolume(world, id);
-  if (needsFirmwareVolume(spec, entry, row) !== needsFirmwareVolume(spec, entry, storage))
-    return reject(
-      "conflict",
-      `${id} is a root disk, and ${storage.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
-      "it can change among folder, shared and nfs, or among qcow2, zfs and lvm",
-    );
+  const hasFirmwareVolume = needsFirmwareVolume(spec, entry, row);
+  if (hasFirmwareVolume !== needsFirmwareVolume(spec, entry, storage)) return firmwareRefusal(volume, storage, hasFirmwareVolume);
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
   if (storage.driver === "drbd" && row.driver !== "drbd") {
     const lack = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);

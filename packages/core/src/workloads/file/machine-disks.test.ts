@@ -27,6 +27,11 @@ describe("a machine's disks without a driver", () => {
     expect(driversOf(fit(parse(`${root}, ${data}`, 'firmware = "uefi"'), spec))).toEqual(["qcow2", "qcow2", "folder"]);
   });
 
+  it("get qcow2 also as a replicated root disk with UEFI", () => {
+    const replicated = root.replace(" }", ', replicate_every = "1m" }');
+    expect(driversOf(fit(parse(replicated, 'firmware = "uefi"')))).toEqual(["qcow2", "folder"]);
+  });
+
   it("stay as they are in a machine of 0.6.0, and below feature level 7", () => {
     const released = toSpec(parse(root).file, { image });
     expect([fit(parse(root), released), fit(parse(root), undefined, 6)]).toEqual([released, released]);
