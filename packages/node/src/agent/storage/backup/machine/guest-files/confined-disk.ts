@@ -89,6 +89,7 @@ export class ConfinedDisk {
       text += chunk.toString("latin1");
       if (text.length > textBytesMax) throw new Unreadable("a folder has too many files to be listed");
     }
-    return text.split("\n").filter((line) => line !== "");
+    // Each line is copied, because a part of a string keeps the whole in memory.
+    return text.split("\n").flatMap((line) => (line === "" ? [] : Buffer.from(line, "latin1").toString("latin1")));
   }
 }

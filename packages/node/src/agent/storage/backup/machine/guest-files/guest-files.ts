@@ -13,6 +13,10 @@ interface Found {
 
 const top: GuestFile = { name: "", type: "folder", bytes: 0, mode: 0o755, modifiedAt: 0 };
 const pathBytesMax = 4_096;
+/** For the listings of a folder and of all above it, which a walk holds at once. The folders of a forged disk can all share one huge listing. */
+const heldBytesMax = 64 * 2 ** 20;
+/** What a listed file counts for, besides its name. */
+const entryBytes = 64;
 
 /** A disk with partitions lists only those, because some may be unreadable. */
 export async function* listGuestFiles(
@@ -78,14 +82,18 @@ async function* walk(
   path: string,
   isRecursive: boolean,
   entered = new Set([folder.inode]),
+  bytesAbove = 0,
 ): AsyncGenerator<GuestFile & Entry> {
   if (path.length > pathBytesMax) throw new Unreadable("its folders are nested too deeply");
-  for (const child of await listChildren(fileSystem, folder)) {
+  const children = await listChildren(fileSystem, folder);
+  const heldBytes = children.reduce((sum, { name }) => sum + entryBytes + name.length, bytesAbove);
+  if (heldBytes > heldBytesMax) throw new Unreadable("its nested folders have too many files; name a deeper one");
+  for (const child of children) {
     const childPath = `${path}/${child.name}`;
     yield { ...child, path: childPath };
     if (!isRecursive || child.type !== "folder" || entered.has(child.inode)) continue;
     entered.add(child.inode);
-    yield* walk(fileSystem, child, childPath, true, entered);
+    yield* walk(fileSystem, child, childPath, true, entered, heldBytes);
   }
 }
 
