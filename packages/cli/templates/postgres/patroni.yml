@@ -37,7 +37,7 @@ postgresql:
 bootstrap:
   dcs:
     ttl: 8
-    loop_wait: 2
+    loop_wait: 1
     retry_timeout: 3
     # A commit is acknowledged when two instances have it, and only such a standby is promoted.
     synchronous_mode: true
