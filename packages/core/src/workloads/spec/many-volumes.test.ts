@@ -51,3 +51,8 @@ it("a singleton's grace above 8 s, virtio-scsi and several replicated volumes ne
     expect(requiredCapabilities(template, undefined).join()).toContain("level-7:");
   }
 });
+
+it("a read-only tmpfs needs an agent of 0.7.0", () => {
+  const template = templateOf({ kind: "container", container: { tmpfs: [{ path: "/run", readOnly: true }] } });
+  expect(requiredCapabilities(template, undefined)).toContain("level-7:tmpfs.read_only");
+});

@@ -21,10 +21,11 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
   if (template.stop.before !== undefined) levelNeeds.push("level-7:stop.before");
   levelNeeds.push(...level7References(template).map((key) => `level-7:${key}`));
   if (needsPeerAddress(template)) levelNeeds.push(`${peerAddressNeed}:${template.kind}`);
-  const { networks, extraHosts, nameservers } = template.container ?? {};
+  const { networks, extraHosts, nameservers, tmpfs = [] } = template.container ?? {};
   if (networks !== undefined) levelNeeds.push("level-7:networks");
   if (extraHosts !== undefined) levelNeeds.push("level-7:extra_hosts");
   if (nameservers !== undefined) levelNeeds.push("level-7:nameservers");
+  if (tmpfs.some(({ readOnly }) => readOnly === true)) levelNeeds.push("level-7:tmpfs.read_only");
   if (template.ports.some(({ through }) => through !== undefined)) levelNeeds.push("level-7:a range of ports");
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }
