@@ -73,8 +73,9 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     const isQueued = job.node === null;
     if (isQueued || replacesData(job.task) || job.cancelling) return false;
     if (!isResponding(world, job.node)) return true;
-    // The restore of a machine begins by reading its definition.
-    const isRestore = replacesData(newTask) || (newTask.kind === "read" && isAllDisks(newTask.from));
+    // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.
+    const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
+    const isRestore = replacesData(newTask) || readsDefinition;
     return isRestore && ["verify", "drill"].includes(job.task.kind);
   });
 }

@@ -3,6 +3,7 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showLastDrill } from "@aether/core/internal/storage/backup/show";
 import { drillTemplateOf } from "@aether/core/internal/storage/job/drill-template";
+import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
@@ -80,6 +81,17 @@ describe("a drill", () => {
     await m.pass(3_000);
     await m.order("RestoreVm", "pc.0", { backup });
     expect(drillsOf(m)[0]?.row.cancelling).toBe(true);
+  });
+
+  it.for([
+    ["goes on when somebody reads the guest's files", { disk: "data" }, false],
+    ["makes way for the reading of the definition, with which a restore begins", {}, true],
+  ] as const)("%s", async ([, part, cancelling]) => {
+    const m = await running();
+    await m.order("DrillVm", "pc.0");
+    await m.pass(3_000);
+    await m.order("RequestVolumeJob", "pc.0.root", { task: { kind: "read", from: allDisksOf("pc.0"), backup, ...part } });
+    expect(drillsOf(m)[0]?.row.cancelling).toBe(cancelling);
   });
 
   it("is refused for one volume, and its keys for anything but a QEMU machine with a repository", async () => {
