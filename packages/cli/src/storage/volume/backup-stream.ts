@@ -1,7 +1,7 @@
 /** Reads files of a backup. A job gives a node the repository's secrets, and a stream brings the files from that node. */
 import { text } from "node:stream/consumers";
 import { formatBackupPath, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
-import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
+import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job/limits";
 import { parentOf } from "@aether/core/internal/storage/job/state";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
@@ -22,12 +22,13 @@ export function checkedPath(given: string): string {
   );
 }
 
-/** The bytes that the node sends. It throws at their end if the node has failed. */
+/** The bytes that the node sends. It throws at their end if the node has failed. `onLeftOut` gets a line for each file that an archive lacks. */
 export async function* readBackup(
   session: Session,
   volume: string,
   { from, backup, disk }: BackupChoice,
   request: Pick<BackupRequest, "action" | "path">,
+  onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {
   const { api, context } = session;
   await requireFeatureLevel(api, 7, "reading the files of a backup");
@@ -43,6 +44,7 @@ export async function* readBackup(
   yield* stream.stdout as AsyncIterable<Buffer>;
   const [code, message] = await ended;
   if (code === 0) return;
+  if (code === leftOutCode && onLeftOut !== undefined) return onLeftOut(message.split("\n").map((line) => printable(line)));
   if (disk !== undefined) throw guestFilesFailure(code, printable(message), parentOf(from), backup);
   const source = from === volume ? "" : ` --from-volume ${from}`;
   if (code === exit.notFound)

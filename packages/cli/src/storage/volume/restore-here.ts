@@ -36,8 +36,10 @@ export async function restoreHere(
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };
   const progress = follow(shell);
   const timer = setInterval(() => tally.bytes > 0 && progress.say(bytesText(tally.bytes)), shell.errIsTerminal ? 200 : 5_000);
+  const leftOut: string[] = [];
   try {
-    await unpack(readBackup(session, id, choice, { action: "download", path }), join(draft, "item"), tally);
+    const archive = readBackup(session, id, choice, { action: "download", path }, (lines) => leftOut.push(...lines));
+    await unpack(archive, join(draft, "item"), tally);
     refuseExisting(target);
     renameSync(join(draft, "item"), target);
   } catch (error) {
@@ -60,8 +62,16 @@ export async function restoreHere(
     to: target.toString(),
     files,
     bytes,
+    ...(leftOut.length > 0 && { leftOut }),
   };
   printResult(call, shell, result, `restored ${counted(files, "file")}, ${bytesText(bytes)} to ${shown} from ${choice.what}`);
+  if (leftOut.length === 0) return;
+  for (const line of leftOut) shell.err(`left out: ${line}\n`);
+  throw new Failure(
+    exit.failed,
+    `${shown} lacks the files that only the guest can read`,
+    `to get them: aether workload restore ${parentOf(choice.from)} --backup ${choice.backup} --as NAME`,
+  );
 }
 
 /** In a folder that exists, the copy gets its own name. That may be no UTF-8. */

@@ -32,6 +32,7 @@ import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
 import { award, planDispatch } from "./dispatch.ts";
+import { drillExcess } from "./drills.ts";
 import { recordOutcome } from "./job-outcome.ts";
 import { requestRefusal } from "./request-refusals.ts";
 import { cancellation, endJob, failure, jobId, request, reviewVolume } from "./review.ts";
@@ -138,6 +139,8 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
   // The rows may have changed since the leader asked for bids, so that the job must now wait, or goes to its volume's node.
   const needsBids = "among" in planDispatch(world, job);
   if (!needsBids) return nothing;
+  const overQuota = job.row.task.kind === "drill" ? drillExcess(world, job.row) : null;
+  if (overQuota !== null) return { events: [failure(id, overQuota)] };
 
   // `award` orders the job on the best bidder, or records `why` no node can take it. It gives no event if the job has that reason already.
   const [event] = award(world, job, bids);

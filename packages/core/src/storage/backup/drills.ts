@@ -1,6 +1,9 @@
 /** A drill boots a copy of a machine's backup on some node that has room (docs/internals/storage/machine-drills.md). */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { noReservation, plus } from "../../workloads/bid/protocol.ts";
+import { sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { slotOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -42,6 +45,15 @@ export function requestDrill(
 export function planScheduledDrill(world: World, jobId: string, dueAt: number): readonly DomainEvent[] {
   const hasBackup = catalogOf(world, parentOf(jobId)).backups.some(({ machine }) => machine !== undefined);
   return hasBackup ? requestDrill(world, jobId, undefined, dueAt) : [];
+}
+
+/** Why the tenant's quota has no room for the drill, or null. */
+export function drillExcess(world: World, job: VolumeJobRow): string | null {
+  if (job.tenant === null) return null;
+  const { memoryBytes, diskBytes } = sumAccount(world, "tenant", job.tenant).reserved;
+  const reserved = plus({ ...noReservation, memoryBytes, diskBytes }, computeDrillRoom(world, job));
+  const excess = quotaExcess(world, job.tenant, { reserved, instances: 0 });
+  return excess && `with the drill's copy, ${excess.detail}; stop another instance, or have the quota raised`;
 }
 
 /** The copy has holes, so it needs the data of the backup, and the full size of the disks only if that is not known. */

@@ -20,6 +20,8 @@ export const excludedMax = 32;
 
 /** The step in which a job of the kind `read` takes a stream. */
 export const awaitsReaderStep = "waiting for its reader";
+/** Ends that stream after a whole archive which lacks some of a guest's files. Each line of the message names one. */
+export const leftOutCode = 4;
 
 /** Begins the fault of a job that has failed only because another of its set has. */
 export const followedFault = "it was given up with the other volumes, because ";

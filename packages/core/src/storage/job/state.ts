@@ -70,7 +70,7 @@ export const stemsOfJob = (row: VolumeJobRow): readonly string[] => [
 
 export const volumeJobs: Table<
   VolumeJobRow,
-  "workload" | "volume" | "instance" | "open" | "view" | "initialises" | "set" | "holds" | "torn"
+  "workload" | "volume" | "instance" | "open" | "view" | "tenant" | "initialises" | "set" | "holds" | "torn"
 > = {
   name: "volume-job",
   indexes: {
@@ -79,6 +79,7 @@ export const volumeJobs: Table<
     instance: (row) => (isOpen(row) ? stemsOfJob(row) : []),
     open: (row) => (isOpen(row) ? ["yes", row.state] : []),
     view: ({ order }) => (order === null ? [] : [order.node]),
+    tenant: ({ order, tenant }) => (order?.room === undefined || tenant === null ? [] : [tenant]),
     // A job in step has made the repository before it reaches its first step.
     initialises: ({ order, task, set }) =>
       task.kind === "backup" && order?.mayInit === true && set?.reached === undefined
@@ -89,7 +90,7 @@ export const volumeJobs: Table<
     holds: (row) => (isHolding(row) ? holdKeys(row.set?.workload ?? null, [row.volume]) : []),
     torn: ({ isTorn, vm }) => (isTorn === true && vm !== undefined ? [vm.instance] : []),
   },
-  sums: { view: ({ order }) => order?.room ?? {} },
+  sums: { view: ({ order }) => order?.room ?? {}, tenant: ({ order }) => order?.room ?? {} },
 };
 
 /** The open restore, rollback or clone that writes one of the instance's volumes. While there is one, the instance gets no placement. */

@@ -38,9 +38,9 @@ export function reservationIn(world: World, template: Template): Reservation {
 export function sumAccount(world: World, index: "node" | "tenant", key: string): Account {
   const placed = plus(plus(noReservation, world.sumBy(placements, index, key)), fromSums(world.sumBy(volumes, index, key)));
   const moving = index === "node" ? [world.sumBy(migrations, index, key), world.sumBy(volumeMigrations, index, key)] : [];
-  const drills = index === "node" ? [world.sumBy(volumeJobs, "view", key)] : [];
+  const drills = world.sumBy(volumeJobs, index === "node" ? "view" : index, key);
   const account = {
-    reserved: [...moving, ...drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
+    reserved: [...moving, drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
     instances: world.countBy(placements, index, key),
   };
   return world.by(successors, index, key).reduce((sum, { row }) => withSuccessor(world, sum, index, row), account);

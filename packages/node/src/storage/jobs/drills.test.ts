@@ -19,12 +19,17 @@ const root = { name: "root", path: "/", sizeBytes: GiB, driver: "qcow2" } as con
 const data = { name: "data", path: "/data", sizeBytes: GiB, driver: "folder" } as const;
 const backup = "11111111";
 
-async function running(changes: Partial<BackupPolicy> = {}, memoryBytes = GiB): Promise<MachineMarket> {
+async function running(changes: Partial<BackupPolicy> = {}, memoryBytes = GiB, tenant?: string): Promise<MachineMarket> {
   const m = new MachineMarket("a1");
   m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
   m.reportAgent("a1", { level: 7 });
   const resources = { cpuMillis: 1_000, memoryBytes, diskBytes: 0 };
-  await m.runMachine("pc", { backup: { ...policy, ...changes } }, { volumes: [root, data], resources });
+  if (tenant !== undefined) m.must("SetTenant", tenant, { tenant: { vlan: null, quota: {} } });
+  await m.runMachine(
+    "pc",
+    { ...(tenant !== undefined && { tenant }), backup: { ...policy, ...changes } },
+    { volumes: [root, data], resources },
+  );
   return m;
 }
 
@@ -59,6 +64,19 @@ describe("a drill", () => {
     await m.order("DrillVm", "pc.0");
     await m.pass(3_000);
     expect(lastDrill(m)?.outcome.fault).toMatch(/^no node can take it: a1: .*memory/);
+  });
+
+  it("counts against its tenant's quota, and fails if that has no room", async () => {
+    const m = await running({}, GiB, "shop");
+    const held = () => sumAccount(m.world, "tenant", "shop").reserved.memoryBytes;
+    await m.order("DrillVm", "pc.0");
+    await m.pass(3_000);
+    expect(held()).toBe(2 * GiB);
+    await answer(m, { drill: { backup, bootMs: 9 } });
+    m.must("SetTenant", "shop", { tenant: { vlan: null, quota: { memoryBytes: 1.5 * GiB } } });
+    await m.order("DrillVm", "pc.0");
+    await m.pass(3_000);
+    expect([held(), lastDrill(m)?.outcome.fault]).toEqual([GiB, expect.stringContaining("tenant shop would hold 2")]);
   });
 
   it("by a schedule begins after the first backup, once for all disks, and its alert lasts until one passes", async () => {

@@ -166,7 +166,9 @@ class Scheduler implements Reconciler {
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     const hasReleased = changed(migrations).some((id) => !isOpen(this.#world.get(migrations, id)?.row ?? { phase: "aborted" }));
-    if (freeing.length > 0 || stored.length > 0 || hasReleased) this.#queue.capacityChanged();
+    const jobs = changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row ?? []);
+    const hasDrillEnded = jobs.some(({ task, endedAt }) => task.kind === "drill" && endedAt !== null);
+    if (freeing.length > 0 || stored.length > 0 || hasReleased || hasDrillEnded) this.#queue.capacityChanged();
     // A target is a node's part in an operation, and its id ends in the node's name.
     const operated = changed(targets).map((id) => id.slice(id.indexOf("/") + 1));
     const nodes = [...[agents, fences, nodeSystems, nodeRoles].flatMap(changed), ...operated, ...this.#candidates.held].filter(

@@ -8,6 +8,8 @@ import type { Job, JobVolume } from "./job.ts";
 
 const pollMs = 250;
 
+export const reserveOf = (totalBytes: number): number => Math.min(copyReserveBytesMax, Math.floor(totalBytes / 10));
+
 /**
  * Runs `work`, and aborts its signal when less than a tenth of the room, at most 1 GiB, is free. Sizes cannot tell that beforehand: files
  * have holes, and copies may share blocks.
@@ -22,7 +24,7 @@ export async function whileRoomLasts(
   async function checkFreeSpace(): Promise<void> {
     // Storage that cannot tell will fail the work too.
     const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};
-    const reserveBytes = Math.min(copyReserveBytesMax, Math.floor(totalBytes / 10));
+    const reserveBytes = reserveOf(totalBytes);
     if (freeBytes < reserveBytes)
       full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on ${whereAndAdvice}`));
   }

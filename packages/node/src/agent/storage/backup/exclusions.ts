@@ -29,6 +29,8 @@ export function excludedIn({ tags }: Tagged): readonly string[] {
 export class NotInBackup extends Error {}
 /** A guest's disk cannot be read, or the node lacks a program for that. Neither is a fault of the backup. */
 export class Unreadable extends Error {}
+/** The archive is whole, but lacks the files that the lines of the message name. */
+export class LeftOut extends Unreadable {}
 
 export function notInBackup(backup: Tagged, path: string): NotInBackup {
   const folder = excludedIn(backup).find((each) => each === path || isBelow(path, each));

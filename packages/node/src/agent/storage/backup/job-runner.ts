@@ -85,7 +85,7 @@ export class JobRunner {
   #state: State | null = null;
   #reportedAt = { first: performance.now(), last: 0 };
   #isClosed = false;
-  /** The slots in which a job in step has yet to take its turn. */
+  /** The slots in which a job in step or a drill has yet to take its turn. */
   #laterSlots: Slots | undefined;
 
   constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
@@ -126,11 +126,11 @@ export class JobRunner {
   /** Only backups, verifications and drills wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
   async #inTurn(slots: Slots): Promise<Outcome> {
     const { signal } = this.#ending;
-    if (this.#order.set?.inStep === true) {
+    if (this.#order.set?.inStep === true || this.#order.task.kind === "drill") {
       this.#laterSlots = slots;
       return this.#attempts();
     }
-    if (!["backup", "verify", "drill"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
+    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
       return this.#attempts();
     const done: Outcome[] = [];
     const waiting = setTimeout(() => this.#reportProgress({ step: "waiting for other jobs of this node" }), 0);

@@ -1,11 +1,11 @@
 /** The job that serves a listing or a download of a backup's files. Nothing of them enters the log. */
 import { once } from "node:events";
 import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@aether/core/internal/storage/job/backup-path";
-import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
+import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job/limits";
 import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { findEntry, listEntries, withLastArgument, type Entry } from "./backup-files.ts";
-import { excludedIn, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
+import { excludedIn, LeftOut, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
 import type { Job } from "./job.ts";
 import type { Reader } from "./reader.ts";
 import type { Restic } from "./restic.ts";
@@ -61,7 +61,8 @@ async function serve(job: Job, sender: Sender): Promise<void> {
     finish(0);
   } catch (error) {
     const reason = reasonOf(signal.aborted ? signal.reason : error);
-    finish(error instanceof NotInBackup ? notFoundCode : 1, reason);
+    if (error instanceof LeftOut) finish(leftOutCode, error.message);
+    else finish(error instanceof NotInBackup ? notFoundCode : 1, reason);
     // A wrong path, a guest's unreadable disk, or a reader that has had enough, is no fault of the job. Paths stay out of the job's row.
     if (!(error instanceof NotInBackup || error instanceof Unreadable) && !gone.aborted)
       throw new Error(reason, { cause: error });

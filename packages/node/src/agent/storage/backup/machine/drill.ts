@@ -20,6 +20,7 @@ import { backupsOf } from "../machine-tags.ts";
 import { findBackup } from "../restore.ts";
 import { listIfThere } from "../retention-and-verify.ts";
 import { findObstacle } from "./drill-checks.ts";
+import { describeConsoleEnd } from "./drill-console.ts";
 import type { Manifest } from "./format.ts";
 import { countChunks, readManifest, restoreDisk } from "./restore-disks.ts";
 import { makeScratch, removeScratch, withoutNetwork, withScratchRoom, type Scratch } from "./scratch.ts";
@@ -42,27 +43,36 @@ export async function drillMachine(job: Job, named: string | undefined): Promise
 
   const scratch = await makeScratch(job.folder.path, `drill.${job.id}`);
   try {
+    const task = await buildTask(job, scratch, template, manifest);
+    // Only the restore needs one of the node's slots. The guest has its own room, and may be waited for as long as its owner likes.
+    job.say({ step: "waiting for other jobs of this node" });
+    await job.inSlot(() => withScratchRoom(scratch, job.signal, (signal) => restoreCopy(job, task, backup, manifest, signal)));
     await withScratchRoom(scratch, job.signal, async (signal) => {
-      const task = await buildTask(job, scratch, template, manifest);
-      const disks = manifest.disks.flatMap((disk) => {
-        const target = task.volumes[disk.name];
-        return target === undefined ? [] : { disk, target };
-      });
-      const onChunk = countChunks(
-        job,
-        "restoring and verifying",
-        disks.map(({ disk }) => disk),
-      );
-      const restic = await job.restic(signal);
-      for (const { disk, target } of disks) await restoreDisk({ restic, backup, signal, onChunk }, disk, target);
       // Only now, because the node's cache drops what no task needs.
       const artifacts: Record<string, string> = {};
       for (const { digest } of bootFilesOf(template)) artifacts[digest] = await job.artifacts.fetch(digest, signal);
-      job.outcome.drill = { backup: backup.slice(0, 8), bootMs: await bootAndCheck(job, { ...task, artifacts }, signal) };
+      job.outcome.drill = {
+        backup: backup.slice(0, 8),
+        bootMs: await bootAndCheck(job, { ...task, artifacts }, manifest, signal),
+      };
     });
   } finally {
     await removeScratch(job.folder.path, scratch);
   }
+}
+
+async function restoreCopy(job: Job, task: Task, backup: string, manifest: Manifest, signal: AbortSignal): Promise<void> {
+  const disks = manifest.disks.flatMap((disk) => {
+    const target = task.volumes[disk.name];
+    return target === undefined ? [] : { disk, target };
+  });
+  const onChunk = countChunks(
+    job,
+    "restoring and verifying",
+    disks.map(({ disk }) => disk),
+  );
+  const restic = await job.restic(signal);
+  for (const { disk, target } of disks) await restoreDisk({ restic, backup, signal, onChunk }, disk, target);
 }
 
 /** A backup that is dated in the future would count as the newest for ever. */
@@ -109,7 +119,7 @@ async function buildTask(job: Job, scratch: Scratch, template: Template, manifes
 }
 
 /** Resolves with the time that the guest took to pass. */
-async function bootAndCheck(job: Job, task: Task, signal: AbortSignal): Promise<number> {
+async function bootAndCheck(job: Job, task: Task, manifest: Manifest, signal: AbortSignal): Promise<number> {
   const { policy, tenant, node } = job.order;
   const timeoutMs = policy.drillTimeoutMs ?? defaultTimeoutMs;
   const limit = ["timeout", "--foreground", "--signal=KILL", String(Math.ceil(timeoutMs / 1_000) + orphanMarginS)];
@@ -123,25 +133,21 @@ async function bootAndCheck(job: Job, task: Task, signal: AbortSignal): Promise<
 
   const began = performance.now();
   const guest = { runFolder: launcher.runFolder(task), console: () => readConsole(task) };
+  const consoleEnd = async () => describeConsoleEnd(await readConsole(task), [job.order.definition, manifest.definition]);
   for (; ; await sleep(pollMs, undefined, { signal })) {
     const obstacle = await findObstacle(guest, policy, signal, began + timeoutMs);
     if (obstacle === null) return Math.round(performance.now() - began);
     signal.throwIfAborted();
     const hasEnded = (await runtime.observe(task)).state !== "running";
-    if (hasEnded) throw new Error(`the guest has stopped, and ${obstacle}${await consoleEnd(task)}`);
+    if (hasEnded) throw new Error(`the guest has stopped, and ${obstacle}${await consoleEnd()}`);
     if (performance.now() > began + timeoutMs)
-      throw new Error(`after ${Math.round(timeoutMs / 1_000)} s ${obstacle}${await consoleEnd(task)}`);
+      throw new Error(`after ${Math.round(timeoutMs / 1_000)} s ${obstacle}${await consoleEnd()}`);
   }
 }
 
 /** Without the agent's own lines. */
 const readConsole = async (task: Task): Promise<string> =>
   lastRun(await logTail(task)).replaceAll(/^aether: this node .*$/gm, "");
-
-async function consoleEnd(task: Task): Promise<string> {
-  const text = (await readConsole(task)).replaceAll(/[\p{Cc}\p{Cf}\s]+/gu, " ").trim();
-  return text === "" ? "" : `; its console ends with: ${text.slice(-240)}`;
-}
 
 /** The guest has a card and gets a lease, so that its boot does not wait for one. No packet leaves QEMU. */
 class DrillQemu extends Qemu {

@@ -6,7 +6,7 @@ import { Launcher } from "../../../workloads/runtime/launcher.ts";
 import { removeTree } from "../../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { listNames } from "../../drivers/epoch-mark.ts";
-import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
+import { reserveOf, roomIn, whileRoomLasts } from "../disk-space-guard.ts";
 
 /** As a task's id and folder, so it has a run folder, and the launcher can run a program in it. */
 export interface Scratch {
@@ -38,7 +38,7 @@ export async function removeAllScratch(dataDir: string): Promise<void> {
 
 /** The signal aborts before the work fills the node's disk. */
 export const withScratchRoom = (
-  { folder }: Scratch,
+  { folder }: Pick<Scratch, "folder">,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> =>
@@ -47,6 +47,12 @@ export const withScratchRoom = (
     (full) => work(AbortSignal.any([signal, full])),
     "the disk of the agent's data folder; make room there",
   );
+
+/** Whether the node's disk has less free than `withScratchRoom` leaves. */
+export async function isShortOfRoom({ folder }: Scratch): Promise<boolean> {
+  const room = await roomIn(folder).catch(() => null);
+  return room !== null && room.freeBytes < reserveOf(room.totalBytes);
+}
 
 /**
  * The words before a command that is to have no network. They are none where the agent may make no namespace. A tenant's data is refused

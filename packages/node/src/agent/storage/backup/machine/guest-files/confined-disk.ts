@@ -5,9 +5,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chown, stat } from "node:fs/promises";
+import { dirname } from "node:path";
 import { lastWords, toolEnvironment } from "../../../../workloads/runtime/tool.ts";
 import { asUser, type EngineUser } from "../../../../workloads/runtime/vm/engine-user.ts";
 import { Unreadable } from "../../exclusions.ts";
+import { withScratchRoom } from "../scratch.ts";
 
 /** The disk's name in a program's arguments. */
 export const diskPath = "/proc/self/fd/3";
@@ -30,6 +32,7 @@ const packages: Readonly<Record<string, string>> = {
   e2fsck: "e2fsprogs",
   fls: "sleuthkit",
   icat: "sleuthkit",
+  istat: "sleuthkit",
 };
 
 export class ConfinedDisk {
@@ -51,6 +54,11 @@ export class ConfinedDisk {
     this.#file = file;
     this.bytes = bytes;
     this.#confinement = confinement;
+  }
+
+  /** For a program that writes to the disk. The work's signal also aborts before the node's disk is full. */
+  withRoom(signal: AbortSignal, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    return withScratchRoom({ folder: dirname(this.#file) }, signal, work);
   }
 
   /** The program's output, no faster than the caller takes it. It throws at the end if the program has failed. */

@@ -5,7 +5,7 @@ import { makeRunFolder } from "../../../../workloads/runtime/launcher.ts";
 import { claimEngineUid, findEngineUser } from "../../../../workloads/runtime/vm/engine-user.ts";
 import { diskFile, type Job } from "../../job.ts";
 import { countChunks, readManifest, restoreDisk } from "../restore-disks.ts";
-import { makeScratch, removeScratch, withoutNetwork, withScratchRoom, type Scratch } from "../scratch.ts";
+import { isShortOfRoom, makeScratch, removeScratch, withoutNetwork, withScratchRoom, type Scratch } from "../scratch.ts";
 import { ConfinedDisk } from "./confined-disk.ts";
 
 interface Copy {
@@ -16,6 +16,7 @@ interface Copy {
 }
 
 const keptMs = 15 * 60_000;
+const roomCheckMs = 5_000;
 /** By the agent's data folder: the one copy that no job uses. A job takes it out of here, so no two jobs share one. */
 const idle = new Map<string, { readonly copy: Copy; readonly timer: NodeJS.Timeout }>();
 
@@ -34,17 +35,27 @@ export async function withDiskCopy(
   try {
     await use(copy.disk);
   } finally {
-    const other = takeIdle(dataDir);
-    const timer = setTimeout(() => void discard(dataDir, takeIdle(dataDir)), keptMs).unref();
-    idle.set(dataDir, { copy, timer });
-    await discard(dataDir, other);
+    await keepIdle(dataDir, copy);
   }
+}
+
+/** No account of the node has room for the copy, so it gives way as soon as the disk runs short. */
+async function keepIdle(dataDir: string, copy: Copy): Promise<void> {
+  const until = performance.now() + keptMs;
+  async function review(): Promise<void> {
+    const mustGo = performance.now() > until || (await isShortOfRoom(copy.scratch));
+    if (mustGo && idle.get(dataDir)?.copy === copy) await discard(dataDir, takeIdle(dataDir));
+  }
+  const other = takeIdle(dataDir);
+  idle.set(dataDir, { copy, timer: setInterval(() => void review(), roomCheckMs).unref() });
+  await discard(dataDir, other);
+  await review();
 }
 
 function takeIdle(dataDir: string): Copy | undefined {
   const entry = idle.get(dataDir);
   idle.delete(dataDir);
-  clearTimeout(entry?.timer);
+  clearInterval(entry?.timer);
   return entry?.copy;
 }
 

@@ -5,6 +5,7 @@
 import type { Entry } from "../../backup-files.ts";
 import { Unreadable } from "../../exclusions.ts";
 import { diskPath, type Call, type ConfinedDisk } from "./confined-disk.ts";
+import { findNtfsObstacle, type AskSleuthKit } from "./ntfs-content.ts";
 
 export interface GuestFile extends Omit<Entry, "path"> {
   readonly name: string;
@@ -16,6 +17,8 @@ export interface FileSystem {
   readonly ignoresCase: boolean;
   list(folder: GuestFile): Promise<readonly GuestFile[]>;
   content(file: GuestFile): AsyncIterable<Buffer>;
+  /** Why `content` or `list` would not give what the guest sees, such as "deduplicated"; or null. */
+  findObstacle?(file: GuestFile): Promise<string | null>;
   /** The target of a symbolic link. */
   readLink(link: GuestFile): Promise<string>;
 }
@@ -83,7 +86,10 @@ const inodeLinkBytes = 60;
 async function openExt(disk: ConfinedDisk, { offset }: Extent, signal: AbortSignal): Promise<FileSystem> {
   const device = `${diskPath}?offset=${offset}`;
   // Without a guest agent the backup has its newest changes only in the journal. If that is damaged, the older state is read.
-  await disk.lines({ words: ["e2fsck", "-p", "-E", "journal_only", device], signal, goodCodes: [0, 1, 2, 4, 8, 12] });
+  // The replay writes into the copy's holes, as much as the guest has put into the journal.
+  await disk.withRoom(signal, async (guarded) => {
+    await disk.lines({ words: ["e2fsck", "-p", "-E", "journal_only", device], signal: guarded, goodCodes: [0, 1, 2, 4, 8, 12] });
+  });
   const ask = (request: string): Call => ({
     words: ["debugfs", "-c", "-R", request, device],
     signal,
@@ -124,19 +130,24 @@ const ntfsReservedInodes = 16;
 
 function openWithSleuthKit(disk: ConfinedDisk, { offset }: Extent, type: string, signal: AbortSignal): FileSystem {
   const options = ["-i", "raw", "-f", type, "-o", `${offset / sectorBytes}`];
+  const ask: AskSleuthKit = (program, address) => disk.lines({ words: [...program, ...options, diskPath, address], signal });
+  async function list({ inode }: GuestFile): Promise<readonly GuestFile[]> {
+    const words = ["fls", ...options, "-u", "-m", "/", diskPath, ...(inode?.split("-", 1) ?? [])];
+    const all = (await disk.lines({ words, signal })).flatMap(parseSleuthKitLine);
+    return all.filter(
+      ({ name, inode: own = "" }) =>
+        !sleuthKitExtras.test(name) && (type !== "ntfs" || Number.parseInt(own) >= ntfsReservedInodes),
+    );
+  }
   return {
     ignoresCase: true,
-    async list({ inode }) {
-      const words = ["fls", ...options, "-u", "-m", "/", diskPath, ...(inode?.split("-", 1) ?? [])];
-      const all = (await disk.lines({ words, signal })).flatMap(parseSleuthKitLine);
-      // Windows compresses system files into a further stream, and their own stream reads as zeros.
-      const packed = new Set(all.flatMap(({ name }) => /^(.*):WofCompressedData$/.exec(name)?.[1] ?? []));
-      return all
-        .filter(
-          ({ name, inode: own = "" }) =>
-            !sleuthKitExtras.test(name) && (type !== "ntfs" || Number.parseInt(own) >= ntfsReservedInodes),
-        )
-        .map((file) => (packed.has(file.name) ? { ...file, type: "other" } : file));
+    list,
+    async findObstacle(file) {
+      if (type !== "ntfs" || file.inode === undefined) return null;
+      const isFolder = file.type === "folder";
+      const obstacle = await findNtfsObstacle(ask, file.inode.split("-", 1).join(), isFolder);
+      // A cloud service's folder is a reparse point too, and may hold plain files.
+      return obstacle !== null && isFolder && (await list(file)).length > 0 ? null : obstacle;
     },
     content: ({ inode = "" }) => disk.output({ words: ["icat", ...options, diskPath, inode], signal }),
     readLink: () => Promise.reject(new Unreadable("this file system has no links")),

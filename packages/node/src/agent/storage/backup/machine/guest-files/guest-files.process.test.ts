@@ -25,7 +25,7 @@ let backup = "";
 
 /**
  * The root disk has ext4, NTFS, FAT and swap in four partitions. The data disk is ext4 as after a power cut: the content of its file is
- * "new" only in the journal.
+ * "new" only in the journal. The NTFS files dedup, wof and efs have the attributes that Windows gives such files.
  */
 const makeDisks = String.raw`mkdir -p tree/etc/sub small
 cp content tree/etc/big; truncate -s 2M tree/etc/sparse; echo end >>tree/etc/sparse; : >tree/etc/sub/empty
@@ -34,6 +34,9 @@ truncate -s 32M root.raw
 printf 'label: gpt\n,8M\n,8M\n,4M\n,1M\n' | sfdisk -q root.raw
 mke2fs -q -F -t ext4 -O inline_data -E offset=1048576 -d tree root.raw 8M
 truncate -s 8M ntfs; mkntfs -q -F -Q ntfs; ntfscp ntfs content '/Bericht ü.doc'; ntfscp -N zone ntfs content '/Bericht ü.doc'
+for name in dedup wof efs; do ntfscp ntfs content /$name; done
+printf '\023\0\0\200\0\0\0\0' >tag; ntfscp -a 192 ntfs tag /dedup; ntfscp -a 256 -N '$EFS' ntfs tag /efs
+printf '\027\0\0\200\0\0\0\0' >tag; ntfscp -a 192 ntfs tag /wof; ntfscp -N WofCompressedData ntfs content /wof
 mkfs.vfat -C -n EFI fat 4096; mmd -i fat ::EFI; mcopy -i fat content ::EFI/boot.efi
 truncate -s 1M swap; mkswap swap
 for part in ntfs:9 fat:17 swap:21; do dd if=$(echo $part | cut -d: -f1) of=root.raw bs=1M seek=$(echo $part | cut -d: -f2) conv=notrunc; done
@@ -50,7 +53,7 @@ async function ask(action: BackupRequest["action"], path: string, tenant: string
   const { stdout, stderr, exited } = runner.reader.connect({ t: "backup", job: "", action, path });
   const [bytes, message, code] = await Promise.all([buffer(stdout), text(stderr), exited]);
   expect(await outcome).toEqual({});
-  if (code !== 0) throw new Error(`${code}: ${message}`);
+  if (code !== 0) throw new Error(`${code}: ${message}`, { cause: bytes });
   return bytes;
 }
 
@@ -60,9 +63,11 @@ async function list(path: string, action: "list" | "list-all" = "list"): Promise
 }
 
 /** The content of each file, and the target of each link, in latin1. */
-async function download(path: string): Promise<Record<string, string>> {
+const download = async (path: string) => unpack(await ask("download", path));
+
+async function unpack(archive: Buffer): Promise<Record<string, string>> {
   const files: Record<string, string> = {};
-  for await (const { name, link, body } of readTar(Readable.from([await ask("download", path)])))
+  for await (const { name, link, body } of readTar(Readable.from([archive])))
     files[name] = link + (await buffer(body)).toString("latin1");
   return files;
 }
@@ -87,7 +92,7 @@ describe.skipIf(!canRun)("the guest's files in a machine's backup", { timeout: 1
   it("are listed by partition, from one copy of the disk", async () => {
     expect(await list("root")).toEqual([1, 2, 3, 4].map((number) => `folder root/${number}`));
     const first = copies();
-    expect(await list("root/2")).toEqual(["file root/2/Bericht ü.doc"]);
+    expect(await list("root/2")).toEqual(["Bericht ü.doc", "dedup", "efs", "wof"].map((name) => `file root/2/${name}`));
     expect(await list("root/3", "list-all")).toEqual(["folder root/3/EFI", "file root/3/EFI/boot.efi"]);
     expect([first.length, copies()]).toEqual([1, first]);
   });
@@ -107,6 +112,15 @@ describe.skipIf(!canRun)("the guest's files in a machine's backup", { timeout: 1
 
   it.for(["root/2/BERICHT Ü.doc", "root/3/efi/boot.efi"])("come from NTFS and FAT, in any case: %s", async (path) => {
     expect(await download(path)).toEqual({ "./file": content.toString("latin1") });
+  });
+
+  it("are refused by name if NTFS does not hold their content, and the others of their folder are taken", async () => {
+    await expect(download("root/2/dedup")).rejects.toThrow("1: root/2/dedup cannot be read, because it is deduplicated");
+    const { message, cause } = (await ask("download", "root/2").catch((error: unknown) => error)) as Error;
+    expect(message).toBe(
+      "4: root/2/dedup is deduplicated\nroot/2/efs is encrypted (EFS)\nroot/2/wof is compressed by Windows (WOF)",
+    );
+    expect(Object.values(await unpack(cause as Buffer))).toEqual(["", content.toString("latin1")]);
   });
 
   it.for([

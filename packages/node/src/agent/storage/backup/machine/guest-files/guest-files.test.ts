@@ -14,7 +14,8 @@ it("a forged disk whose nested folders share one huge listing cannot fill the ag
     listings += 1;
     return Promise.resolve(listings > 8 ? [] : [line(100 + listings, "40755", "a"), ...files]);
   };
-  const listing = listGuestFiles({ bytes: 2 ** 30, lines } as ConfinedDisk, "root", true, new AbortController().signal);
+  const withRoom: ConfinedDisk["withRoom"] = (signal, work) => work(signal);
+  const listing = listGuestFiles({ bytes: 2 ** 30, lines, withRoom } as ConfinedDisk, "root", true, new AbortController().signal);
   await expect(finished(Readable.from(listing).resume())).rejects.toThrow("too many files");
   expect(listings).toBe(4);
 });

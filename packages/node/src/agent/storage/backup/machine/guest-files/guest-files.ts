@@ -2,7 +2,7 @@
 import { formatBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { nameBytes, padding, tarEnd, tarHeader, tarTypes } from "../../../../../host/tar.ts";
 import type { Entry } from "../../backup-files.ts";
-import { NotInBackup, Unreadable } from "../../exclusions.ts";
+import { LeftOut, NotInBackup, Unreadable } from "../../exclusions.ts";
 import type { ConfinedDisk } from "./confined-disk.ts";
 import { listPartitions, openFileSystem, type FileSystem, type GuestFile } from "./file-systems.ts";
 
@@ -17,6 +17,7 @@ const pathBytesMax = 4_096;
 const heldBytesMax = 64 * 2 ** 20;
 /** What a listed file counts for, besides its name. */
 const entryBytes = 64;
+const leftOutNamesMax = 1_000;
 
 /** A disk with partitions lists only those, because some may be unreadable. */
 export async function* listGuestFiles(
@@ -33,15 +34,27 @@ export async function* listGuestFiles(
   else yield* walk(fileSystem, file, path, isRecursive);
 }
 
-/** As a copy from an instance: a file is one entry, and a folder is "./" and what is below it. Devices and sockets are left out. */
+/**
+ * As a copy from an instance: a file is one entry, and a folder is "./" and what is below it. Devices and sockets are left out. Files whose
+ * content cannot be had are named by a `LeftOut` after the archive's end.
+ */
 export async function* packGuestFiles(disk: ConfinedDisk, path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
   const { fileSystem, file } = await findFile(disk, path, signal);
   if (file.type !== "file" && file.type !== "folder")
     throw new NotInBackup(`${formatBackupPath(path)} is no plain file or folder`);
+  const ownObstacle = (await fileSystem.findObstacle?.(file)) ?? null;
+  if (ownObstacle !== null) throw new Unreadable(`${formatBackupPath(path)} cannot be read, because it is ${ownObstacle}`);
   yield* pack(fileSystem, file, file.type === "file" ? "./file" : "./");
-  if (file.type === "folder")
-    for await (const each of walk(fileSystem, file, ".", true)) yield* pack(fileSystem, each, each.path);
+  const leftOut: string[] = [];
+  let leftOutCount = 0;
+  for await (const each of file.type === "folder" ? walk(fileSystem, file, ".", true) : []) {
+    const obstacle = (await fileSystem.findObstacle?.(each)) ?? null;
+    if (obstacle === null) yield* pack(fileSystem, each, each.path);
+    else if (++leftOutCount <= leftOutNamesMax) leftOut.push(`${formatBackupPath(path + each.path.slice(1))} is ${obstacle}`);
+  }
   yield tarEnd;
+  if (leftOutCount > leftOutNamesMax) leftOut.push(`${leftOutCount - leftOutNamesMax} more`);
+  if (leftOutCount > 0) throw new LeftOut(leftOut.join("\n"));
 }
 
 async function findFile(disk: ConfinedDisk, path: string, signal: AbortSignal): Promise<Found> {
