@@ -35,7 +35,7 @@ tpm = true
 tpm_key = "\${secrets:pc/tpm}"
 command = "echo served >/tmp/index.html; exec httpd -f -h /tmp"
 ports = [{ to = 80 }]
-volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { name = "more", size = "2MiB", image = "./more.raw" }]`;
+volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { name = "more", size = "8MiB", image = "./more.raw" }]`;
     writeFileSync(join(operator.folder, "pc.toml"), file);
     return aether("run", join(operator.folder, "pc.toml"), "--timeout", "15m");
   }
@@ -70,7 +70,7 @@ volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { na
   it("boots from its CD by UEFI, with its TPM, its card and a disk filled from an image", async () => {
     await expect.poll(async () => (await fetch(link)).text(), soon).toBe("served\n");
     const facts = `${mountVariables}; basename $(readlink /sys/class/net/eth0/device/driver); ${tpmBoots}
-      for disk in /sys/block/sd?; do [ $(cat $disk/size) = 4096 ] && name=more || name=root; ln -s \${disk##*/} /dev/$name; done
+      for disk in /sys/block/sd?; do [ $(cat $disk/size) = 16384 ] && name=more || name=root; ln -s \${disk##*/} /dev/$name; done
       head -c 8 /dev/more; echo; cat /sys/block/sda/device/vendor`;
     expect((await inGuest(facts)).split(/\s+/)).toEqual(["e1000e", "1", "imported", "ATA"]);
   });
