@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { followBursts } from "./collector.ts";
 
-it("memory is saved for some quiet seconds after the start and after each burst, and never under load", () => {
+it("memory is saved for some quiet seconds after the start and after each burst, and never under load or in a short pause", () => {
   const changes: string[] = [];
   let second = 0;
   const onSecond = followBursts((isSaving) => changes.push(`${second} ${isSaving ? "on" : "off"}`));
@@ -13,7 +13,9 @@ it("memory is saved for some quiet seconds after the start and after each burst,
   };
   pass(100, 0.01);
   pass(10, 0.8);
-  pass(7, 0.01);
+  pass(30, 0.01);
+  pass(10, 0.8);
+  pass(42, 0.01);
   pass(100, 0.3);
-  expect(changes).toEqual(["5 on", "17 off", "115 on", "118 off"]);
+  expect(changes).toEqual(["40 on", "52 off", "190 on", "193 off"]);
 });

@@ -12,8 +12,11 @@ export function collectBuffersYoung(): void {
 
 /** A second in which the process used more of a core than this belongs to a burst. */
 const burstShare = 0.1;
-/** The quiet seconds after a burst in which memory is saved. V8 decides every 8 s whether to collect, and then collects twice. */
-const saving = { fromSecond: 5, untilSecond: 17 };
+/**
+ * The quiet seconds after a burst in which memory is saved. V8 decides every 8 s whether to collect, and then collects twice. The next burst
+ * has to grow the heap again, which costs it up to a third of its speed. So a short pause between bursts gives nothing back.
+ */
+const saving = { fromSecond: 40, untilSecond: 52 };
 
 /**
  * After a burst V8 keeps its young generation and its free pages for 100 s or more. In its memory-saver mode it gives them back at its next
