@@ -104,7 +104,7 @@ function readPassesToResume(): Readonly<Record<string, number>> {
     refuse(
       `the last run was on tree ${last.tree}, and files have changed since; undo the change, or start again without --resume`,
     );
-  return last?.passed ?? {};
+  return readResults(tree).passed;
 }
 
 function isDue(suite: Suite): boolean {
@@ -199,7 +199,7 @@ async function runAndRemember(job: Job): Promise<void> {
 
 /** The files that this run is to try count as open again, so that --resume runs them if this run is interrupted. */
 function forgetPasses(jobs: readonly Job[]): void {
-  const kept = readResults(tree.hash);
+  const kept = readResults(tree);
   for (const part of jobs.flatMap(({ parts }) => parts)) delete kept.passed[part];
   writeResults(kept);
 }
@@ -209,7 +209,7 @@ function remember(parts: ReadonlyMap<string, PartResult>): void {
   // The job may have read a changed file, and the bundles were built before the change. Such a result is true of neither tree.
   for (const file of listChanges(tree, readTree())) changedFiles.add(file);
   if (changedFiles.size > 0) return;
-  const kept = readResults(tree.hash);
+  const kept = readResults(tree);
   for (const [part, result] of parts) {
     if (!result.passed && !kept.failed.includes(part)) kept.failed.push(part);
     if (result.passed && listUnacceptedSkips(result).length === 0) kept.passed[part] = roundSeconds(result.seconds);

@@ -26,7 +26,7 @@ const lastTree = readLastResults()?.tree ?? tree.hash;
 // Without this refusal one stray file in the checkout would replace the results of hours by none.
 if (paths.length === 0 && lastTree !== tree.hash)
   refuse(`the last run was on tree ${lastTree}, and files have changed since; undo the change, or run the shards again`);
-const results = mergeResults(tree.hash, [readResults(tree.hash), ...paths.map(readShard)]);
+const results = mergeResults(tree.hash, [readResults(tree), ...paths.map(readShard)]);
 writeResults(results);
 recordResults(tree, results.passed, results.failed);
 

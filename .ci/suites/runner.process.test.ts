@@ -77,6 +77,20 @@ it("--resume goes on for the same tree, and for no other", () => {
   expect(checkout.merge().output).toMatch(/also failed on this tree.*\n {2}second\/b\.test\.ts/);
 });
 
+it("a fresh checkout of the same tree goes on from the record", () => {
+  const earlier = makeCheckout();
+  expect(earlier.all("first")).toMatchObject({ status: 0, ran: ["first"] });
+  const fresh = makeCheckout();
+  fresh.write(recordPath, JSON.stringify(earlier.record()));
+  expect(fresh.all("--resume")).toMatchObject({ status: 0, ran: ["second"] });
+  expect(fresh.record().allPassedOn).toBe(earlier.record().passed["first"]?.tree);
+
+  const changed = makeCheckout();
+  changed.write(recordPath, JSON.stringify(earlier.record()));
+  changed.write("notes.md", "no suite covers this file");
+  expect(changed.all("--resume")).toMatchObject({ status: 0, ran: ["first", "second"] });
+});
+
 it.for([
   { change: "stays", files: ["editing"] },
   { change: "is undone before the job ends", files: ["editing", "undoing"] },
