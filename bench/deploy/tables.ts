@@ -40,7 +40,7 @@ export interface DeployData {
 }
 
 export const splitPercent = 5;
-const ratioMin = 0.95;
+const ratioMin = 0.9;
 
 export function deployBlock({ releases, shares, comparisons }: DeployData): string {
   const { switchMs, confirmedMs, releaseMs, requests, lost } = releases;
