@@ -10,7 +10,8 @@ import { AgentTrialEvaluator } from "../agent/maintenance/upgrade/trial-evaluato
 import type { Log } from "../base/process/log.ts";
 import { releaseToRun, type AgentPrograms } from "../cluster/upgrade/agent-programs.ts";
 import { nothingSelected, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
-import { become, type CommandLine } from "../cluster/upgrade/program.ts";
+import { become } from "../cluster/upgrade/program.ts";
+import type { CommandLine } from "../host/own-command-line.ts";
 import { endWithSupervisor, isOnTrial } from "../cluster/upgrade/trial-process.ts";
 import { recordFailure, superviseTrial } from "../cluster/upgrade/trial-supervisor.ts";
 

@@ -28,7 +28,8 @@ import { agentFolder, readOnlyAgentFolder } from "../cluster/configuration/agent
 import { isOwnAddress, readMemberAgentFile } from "../cluster/configuration/member-agent-file.ts";
 import { AgentPrograms } from "../cluster/upgrade/agent-programs.ts";
 import { AgentReleaseFolder } from "../cluster/upgrade/agent-releases.ts";
-import { become, ownCommandLine } from "../cluster/upgrade/program.ts";
+import { become } from "../cluster/upgrade/program.ts";
+import { ownCommandLine } from "../host/own-command-line.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { LogTail } from "../base/process/log-tail.ts";
 import { standardLog } from "../base/process/log.ts";

@@ -4,6 +4,7 @@
  * `unconfined_t`, where they run as from root's shell. Containers stay confined. RHEL's policy has another domain for such services.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { ownCommandLine } from "./own-command-line.ts";
 import { runToEndSync } from "./run-to-end.ts";
 
 const nextContextFile = "/proc/self/attr/exec";
@@ -23,8 +24,7 @@ export function leaveInitScriptDomain(): void {
   if (process.execve === undefined || "hasLifeline" in globalThis || !requestContext()) return;
   // Node aborts when its own `execve` is denied, so a child tries first. The shell is a way into the domain wherever Node's file lies.
   if (runToEndSync("/bin/sh", ["-c", ":"], { timeout: 30_000 }).status !== 0) return writeFileSync(nextContextFile, "\n");
-  const commandLine = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  process.execve("/bin/sh", ["sh", "-c", 'exec "$@"', "sh", ...commandLine], process.env);
+  process.execve("/bin/sh", ["sh", "-c", 'exec "$@"', "sh", ...ownCommandLine()], process.env);
 }
 
 /** Whether the next program gets another context. The files fail without SELinux, and under a policy without that domain. */

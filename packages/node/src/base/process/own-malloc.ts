@@ -1,5 +1,6 @@
 /** Gives a daemon the variables for glibc's allocator, which glibc reads only when a program starts. */
 import { mallocVariables } from "@aether/core/internal/kernel/malloc-variables";
+import { ownCommandLine } from "../../host/own-command-line.ts";
 
 /** Prevents a loop where the system removes the allocator's variables, as it does for a program with capabilities. */
 const restartedVariable = "AETHER_MALLOC_SET";
@@ -15,8 +16,7 @@ export function restartWithMallocVariables(): void {
   const { env } = process;
   const isSet = [restartedVariable, ...Object.keys(mallocVariables)].some((name) => name in env);
   if (isSet || !("INVOCATION_ID" in env) || "hasLifeline" in globalThis) return;
-  const line = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  process.execve?.(process.execPath, line, { ...withMallocVariables(env), [restartedVariable]: "1" });
+  process.execve?.(process.execPath, ownCommandLine(), { ...withMallocVariables(env), [restartedVariable]: "1" });
 }
 
 /** The programs that this one starts, such as HAProxy and git, keep glibc's defaults. */

@@ -8,7 +8,7 @@ import { agentNodeOptions } from "../../base/process/node-options.ts";
 import { version } from "../../base/process/version.ts";
 import { buildOfFile } from "./archive.ts";
 import { ReleaseFolder, type Selection } from "./folder.ts";
-import type { CommandLine } from "./program.ts";
+import type { CommandLine } from "../../host/own-command-line.ts";
 
 export class AgentPrograms {
   readonly folder: ReleaseFolder;

@@ -6,6 +6,7 @@ import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/releas
 import { compareVersions } from "@aether/core/internal/cluster/upgrade/versions";
 import { identifyRelease, ownPlatform } from "./identify.ts";
 import { withMallocVariables } from "../../base/process/own-malloc.ts";
+import type { CommandLine } from "../../host/own-command-line.ts";
 
 /** Where the parts of a release can be read. */
 export interface ProgramFiles {
@@ -42,8 +43,6 @@ function* piecesOf(fd: number): Generator<Uint8Array> {
   for (let bytes = readSync(fd, piece); bytes > 0; bytes = readSync(fd, piece)) yield piece.subarray(0, bytes);
 }
 
-export type CommandLine = readonly [string, ...string[]];
-
 /** What starts the release in `folder`. */
 export const commandLineOf = (folder: string, { nodeOptions }: AetherRelease, args: readonly string[]): CommandLine => [
   join(folder, "bin/node"),
@@ -51,8 +50,6 @@ export const commandLineOf = (folder: string, { nodeOptions }: AetherRelease, ar
   join(folder, "aetherd.js"),
   ...args,
 ];
-
-export const ownCommandLine = (): CommandLine => [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
 
 /** Earlier releases would pass the allocator's variables on to HAProxy, podman and all else that they start. */
 const firstWithMallocVariables = "0.7.0-0";

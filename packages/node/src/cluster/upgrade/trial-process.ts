@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { readStartTime, type ProcessId } from "@aether/cloud/internal/local/process-table";
 import { complaintIn } from "./archive.ts";
-import type { CommandLine } from "./program.ts";
+import type { CommandLine } from "../../host/own-command-line.ts";
 
 const variable = "AETHER_TRIAL";
 /** A daemon gives up an orderly end after 10 s. */

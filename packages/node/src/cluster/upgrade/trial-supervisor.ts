@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ownProcess } from "@aether/cloud/internal/local/process-table";
 import type { Log } from "../../base/process/log.ts";
 import type { ReleaseFolder, Selection, Trial } from "./folder.ts";
-import type { CommandLine } from "./program.ts";
+import type { CommandLine } from "../../host/own-command-line.ts";
 import { startOnTrial, type TrialProcess } from "./trial-process.ts";
 
 /** `open`: the trial goes on while there is time. `differs`: a member has computed another state. */
