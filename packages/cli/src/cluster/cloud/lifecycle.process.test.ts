@@ -33,7 +33,7 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
         // Made without it, the cluster heals only if its leader takes the changed file from the log.
         if (name === "hetzner") writeFileSync(there.operator.file, bare(healing));
         // GCP's cluster has the private network from the start, and AWS's turns it on. Their firewalls lack its port.
-        if (name === "gcp") appendFileSync(there.operator.file, '[network]\nmode = "enforcing"\n');
+        if (name === "gcp") appendFileSync(there.operator.file, 'tags = ["aether"]\n\n[network]\nmode = "enforcing"\n');
         if (name === "aws") appendFileSync(there.operator.file, 'security_groups = ["sg-0a1b2c3d"]\n');
         const made = await there.bootstrap();
         expect(made.code, made.stderr).toBe(0);
