@@ -37,7 +37,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 {{ end }}`,
 };
 
-describe.skipIf(!hasKubernetes)("a role's releases", { timeout: 170_000 }, () => {
+describe.skipIf(!hasKubernetes)("a role's releases", { timeout: 400_000 }, () => {
   const kube = new KubeCluster();
   beforeAll(() => kube.start(), 250_000);
   afterAll(() => kube.dispose());

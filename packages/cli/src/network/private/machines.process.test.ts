@@ -62,7 +62,7 @@ describe.skipIf(!canRunGuests || !canMakeSite || !has("conntrack") || !has("soca
   async function expectAllConnections(): Promise<void> {
     await site.run(": >/run/heard");
     const listTalking = async () => (await site.run("sort /run/heard | uniq -d")).split("\n");
-    await expect.poll(listTalking, { ...patience, timeout: 45_000 }).toEqual(connections.toSorted());
+    await expect.poll(listTalking, patience).toEqual(connections.toSorted());
   }
 
   beforeAll(async () => {

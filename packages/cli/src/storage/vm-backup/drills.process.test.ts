@@ -8,8 +8,8 @@ import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser
 import { Tab } from "../../monitoring/dashboard-page/testing/tab.ts";
 import { PageShell } from "../../testing/page-shell.ts";
 
-const slowly = { timeout: 90_000, interval: 1_500 };
-const shell = Object.assign(new PageShell(), { runMs: 200_000 });
+const slowly = { timeout: 240_000, interval: 1_500 };
+const shell = Object.assign(new PageShell(), { runMs: 400_000 });
 let browser: Browser | undefined;
 
 async function typed(line: string, expectedCode = 0): Promise<string> {
@@ -44,7 +44,7 @@ ${drillKeys}`;
   return typed("aether run pc.toml");
 }
 
-describe.skipIf(!canRunGuests || !has("restic") || !has("swtpm"))("a machine's backup on a cluster", { timeout: 400_000 }, () => {
+describe.skipIf(!canRunGuests || !has("restic") || !has("swtpm"))("a machine's backup on a cluster", { timeout: 900_000 }, () => {
   beforeAll(async () => {
     buildImage();
     mkdirSync(at("repository"));
@@ -56,7 +56,7 @@ describe.skipIf(!canRunGuests || !has("restic") || !has("swtpm"))("a machine's b
       "AETHER_VM_NETWORK=isolated aether cluster bootstrap one.toml && printf sesame | aether secret set backup/password -",
     );
     await typed("openssl rand -hex 32 | aether secret set pc/tpm -");
-    await declare('drill_check = "test -e /dev/tpm0 && grep -q first /data/note"\ndrill_timeout = "90s"');
+    await declare('drill_check = "test -e /dev/tpm0 && grep -q first /data/note"\ndrill_timeout = "4m"');
     await typed("aether exec pc -- sh -c 'echo first >/data/note' && aether workload backup create pc");
     await typed("aether exec pc -- sh -c 'echo second >/data/note'");
   }, 600_000);

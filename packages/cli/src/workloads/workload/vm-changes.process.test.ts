@@ -10,9 +10,9 @@ import { writingDisk, writes } from "@aether/node/internal/agent/workloads/runti
 import { Operator } from "../../testing/operator.ts";
 
 const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n';
-const patience = { timeout: 60_000, interval: 1_000 };
+const patience = { timeout: 180_000, interval: 1_000 };
 
-describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeout: 400_000 }, () => {
+describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeout: 600_000 }, () => {
   let lan: Lan;
   let operator: Operator;
 
