@@ -5,7 +5,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { restoreKeeping, undoesRestore, undoVolume as volume } from "../../../agent/storage/backup/testing/undo-story.ts";
 import { LvmDriver } from "../../../agent/storage/drivers/lvm.ts";
-import { ZfsDriver } from "../../../agent/storage/drivers/zfs.ts";
+import { whenIdle, ZfsDriver } from "../../../agent/storage/drivers/zfs.ts";
 import { MiB, sh } from "../../../agent/workloads/runtime/testing/in-guest/stage.ts";
 import { readAt, writeAt } from "./blocks.ts";
 
@@ -31,7 +31,7 @@ export async function zfsUndoRoom(): Promise<void> {
   assert.deepEqual(besideData?.volumes, []);
   assert.match(besideData?.whyNot ?? "", /has no room for the old data beside the new/);
   assert.equal(statSync(join((await attach()).path, "file")).size, 4 * MiB);
-  await driver.destroy("tank/tight");
+  await whenIdle("destroy", "-r", "tank/tight");
 }
 
 export async function lvmUndo(): Promise<void> {
