@@ -5,6 +5,7 @@ import { rewriteFile } from "../../../resources/rewrite-file.ts";
 import { textIn } from "../../../../monitoring/telemetry/reading.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
 import { Runtimes } from "../../list.ts";
+import { runTrial } from "../../trials/run-trial.ts";
 import { noInputs } from "../task.ts";
 import {
   archiveDigest,
@@ -61,7 +62,8 @@ export async function probe(): Promise<void> {
   sh("mv /bin/crun /bin/crun.away");
   const lack = await new Runtimes(dataDir).findLack("containers", null).finally(() => sh("mv /bin/crun.away /bin/crun"));
   assert.match(lack ?? "", /crun/);
-  assert.deepEqual(await new Runtimes(dataDir).trials.tryAgain("containers"), { state: "passed" });
+  // `Trials` would call it slow after a minute, which an emulated podman may need.
+  await runTrial({ dataDir, launcher, feature: "containers" });
   assert.equal(await new ContainerRuntime(dataDir, launcher).probe(), null);
 }
 
