@@ -39,9 +39,12 @@ echo 'global { thin_check_executable = "" }' >>/etc/lvm/lvm.conf
 for group in thick lean; do vgcreate $group $(losetup --find --show /tmp/$group); done
 lvcreate --thin -L 128M lean/pool`;
 
+/** Some stories run restic a dozen times under emulation, also beside a writer that never rests. */
+const scriptSecondsMax = 1_500;
+
 describe.skipIf(guestObstacle() !== null || !existsSync("/usr/bin/restic"))(
   "in a guest with OpenZFS",
-  { timeout: 660_000 },
+  { timeout: (scriptSecondsMax + 60) * 1_000 },
   () => {
     let folder: string;
     let guest: Guest | undefined;
@@ -50,7 +53,7 @@ describe.skipIf(guestObstacle() !== null || !existsSync("/usr/bin/restic"))(
       folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
       symlinkSync("/usr/bin/restic", join(folder, "restic"));
       symlinkSync(await openZfsArchive(), join(folder, "openzfs.tar"));
-      guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "testing/storage-stories.ts")] });
+      guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "testing/storage-stories.ts")], scriptSecondsMax });
       await guest.run(makePools);
     }, 3_600_000);
 

@@ -28,11 +28,12 @@ export interface GuestOptions {
   readonly ports?: readonly number[];
   /** Further options of QEMU, such as disks and network cards. */
   readonly devices?: readonly string[];
+  /** A script that takes longer is ended. Default: 600. */
+  readonly scriptSecondsMax?: number;
 }
 
 const exec = promisify(execFile);
 const relay = "10.0.2.100";
-const scriptSecondsMax = 600;
 
 /** Why this computer cannot run the guest, or null. */
 export function guestObstacle(): string | null {
@@ -43,7 +44,8 @@ export function guestObstacle(): string | null {
   return fails("grep -qx ID=debian /etc/os-release") ? "it is not Debian" : null;
 }
 
-export async function bootGuest({ folder, programs = [], ports = [], devices = [] }: GuestOptions): Promise<Guest> {
+export async function bootGuest(options: GuestOptions): Promise<Guest> {
+  const { folder, programs = [], ports = [], devices = [], scriptSecondsMax = 600 } = options;
   const image = await guestImage();
   const bundles = { bundle: true, platform: "node", format: "esm", entryNames: "[name]" } as const;
   await build({
