@@ -5,6 +5,8 @@ export const rentedSuites: readonly Suite[] = [
   {
     name: "rented-network",
     about: "rented servers of the previous release are upgraded and turn the private network on, without a lost request",
+    // Beside other clusters an agent on trial starts so late that it is rightly taken back.
+    cost: "alone",
     image: "rented",
     process: ["packages/cli/src/journey/rented-network.process.test.ts"],
     covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],
@@ -12,6 +14,8 @@ export const rentedSuites: readonly Suite[] = [
   {
     name: "rented-compose",
     about: "three Compose projects under podman and under Docker, through an update, a reboot and a restore",
+    // It runs two clusters at once, and each starts ten containers.
+    cost: "alone",
     image: "rented",
     process: ["packages/cli/src/journey/rented-compose.process.test.ts"],
     covers: [
