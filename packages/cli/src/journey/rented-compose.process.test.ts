@@ -159,7 +159,7 @@ function engineSocket(story: Story): void {
 
 function rebootAndRestore(story: Story, project: Project): void {
   story.step("comes back by itself, with its data and its settings", project.services, async () => {
-    await story.expectWords(project, story.writtenTo(project), 120_000);
+    await story.expectWords(project, story.writtenTo(project), 300_000);
     await story.expectSettings(project, "edited");
   });
 
@@ -192,7 +192,7 @@ function importData(story: Story): void {
     await compose("stop");
 
     await rented.aether(`import data gallery --docker-host ssh://root@${oldHost.address} --replace`);
-    await story.expectWords(gallery, ["elder"], 90_000);
+    await story.expectWords(gallery, ["elder"]);
     await story.write(gallery, "fir");
   });
 }

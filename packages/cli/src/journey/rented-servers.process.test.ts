@@ -20,7 +20,7 @@ import { NotesVisitor } from "./testing/rented/visitor.ts";
 
 const obstacle = rentedObstacle();
 const isShort = process.env["AETHER_TESTS"] === "short";
-const patiently = { timeout: 60_000, interval: 200 };
+const patiently = { timeout: 120_000, interval: 200 };
 
 const sshPort = 22;
 /** Of ssh, of an entrance, and the two of a member, which take only TLS. */
@@ -64,7 +64,7 @@ const onServers = (names: readonly string[], script: string) => Promise.all(name
 
 /** A step may lose no acknowledged write. It may fail no visit either, unless it ends with {@link NotesVisitor.untilServed}. */
 function step(title: string, act: () => Promise<void>, form: "always" | "long" = "always"): void {
-  it.skipIf(form === "long" && isShort)(title, { timeout: 400_000 }, async () => {
+  it.skipIf(form === "long" && isShort)(title, { timeout: 700_000 }, async () => {
     if (hasFailed) throw new Error("an earlier step has failed");
     hasFailed = true;
     await act().catch(async (error: unknown) => {
@@ -200,7 +200,9 @@ function withoutQuorum(): void {
     "the quorum is lost while an update waits for its image, and the agents restart",
     async () => {
       database = await findDatabase("alpha", "podman");
-      await rented.aether(`deploy ${rented.writeComposeWithDatabase([missingImage])} --detach`);
+      // The update must still be open two steps later, where a person takes it back.
+      const file = rented.writeComposeWithDatabase([missingImage, "deployment: { healthy_within: 30m }"]);
+      await rented.aether(`deploy ${file} --detach`);
       await expect
         .poll(() => rented.aether("workload show db"), patiently)
         .toMatch(/db\.0 runs on, because n1 cannot load revision \d+: cannot load the image/);

@@ -18,7 +18,8 @@ export interface Visit {
 }
 
 const pauseMs = 100;
-const lifeMs = 1_800_000;
+/** It only bounds the loop. The long form of the test can take half an hour beside other clusters. */
+const lifeMs = 7_200_000;
 
 export class Visitor {
   readonly visits: Visit[] = [];

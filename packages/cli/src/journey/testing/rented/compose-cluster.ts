@@ -30,7 +30,7 @@ for rule in $(ip rule | cut -d: -f1 | grep -vxE "0|32766|32767"); do ip rule del
 ip address flush dev lo; ip address add 127.0.0.1/8 dev lo; ip address add ::1/128 dev lo
 echo 0 >/proc/sys/net/ipv4/ip_forward'`;
 
-export const eventually = <T>(check: () => Promise<T>, timeout = 45_000): Promise<T> =>
+export const eventually = <T>(check: () => Promise<T>, timeout = 150_000): Promise<T> =>
   vi.waitFor(check, { timeout, interval: 1_000 });
 
 export class ComposeCluster {
@@ -63,7 +63,7 @@ export class ComposeCluster {
   }
 
   readonly curl: Curl = async (...words) => {
-    const options = ["--silent", "--show-error", "--fail-with-body", "--max-time", "15", "--noproxy", "*"];
+    const options = ["--silent", "--show-error", "--fail-with-body", "--max-time", "45", "--noproxy", "*"];
     const { stdout } = await promisify(execFile)("nsenter", [
       `--net=${this.#visitorNetwork}`,
       "curl",

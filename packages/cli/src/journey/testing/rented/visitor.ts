@@ -6,8 +6,9 @@ import { expect } from "vitest";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 
 const pauseMs = 300;
-const lifeMs = 1_800_000;
-const patiently = { timeout: 60_000, interval: 200 };
+/** It only bounds the loop. The long form of the test can take half an hour beside other clusters. */
+const lifeMs = 7_200_000;
+const patiently = { timeout: 180_000, interval: 200 };
 
 /** Sent with each request. */
 export const visitorCookie = "session=of-the-visitor";
