@@ -79,7 +79,8 @@ export async function makeTestBundle(
   const agent = readFileSync(join(dirname(daemon), agentProgramName), "utf8").replace(...asVersion);
   const edits: readonly (readonly [RegExp, string])[] = [
     asVersion,
-    [/\b(featureLevels=\{oldest:\d+,newest:)\d+/, `$1 ${level}`],
+    // Without a change the text must stay the same, so that the bundle has the id of this installation.
+    [/(?<=\bfeatureLevels=\{oldest:\d+,newest:)\d+/, String(level)],
     ...(replace === undefined ? [] : [replace]),
   ];
   let text = readFileSync(daemon, "utf8");
