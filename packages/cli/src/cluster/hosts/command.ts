@@ -2,8 +2,11 @@
 import { existsSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { value as reveal } from "effect/Redacted";
+import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
+import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import { claimScript, listenScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { removeDownload } from "@aether/node/internal/cluster/enrollment/start-script";
 import { readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { createIdentity } from "../provision/identity.ts";
 import { readJournal } from "../../base/home/journal.ts";
@@ -41,19 +44,30 @@ export const run: Run = async (call, shell) => {
   const isRecorded = (await onHosts(() => instances.records())).some((one) => one.host === host.name);
   const { record } = await (isRecorded ? reserve() : withClusterLock(cluster.folder, "host command", reserve));
   const bundle = call.text("bundle") ?? "aether.tar.gz";
-  const script = [
-    fetches ? "" : findBundle(bundle),
-    claimScript(record),
-    fetches ? "" : `if ! has_bundle; then { ${unpackScript(null)} } <"$bundle"; fi`,
-    listenScript + reveal(spec.userData),
-    `echo "this machine waits to become ${node.name} of ${spec.key.cluster}"`,
-  ];
-  const command = oneLine(script.join("\n"));
+  const command = buildInstallLine(record, spec, fetches ? null : bundle);
   const source = fetches ? "fetches Aether from bundle_url" : `needs ${bundle} there, made by: aether cloud bundle FILE`;
   shell.err(`Run this on ${host.name}. Keep it secret: it holds the join token of ${node.name}.\nIt ${source}\n`);
   printResult(call, shell, { host: host.name, node: node.name, command }, command);
   return exit.done;
 };
+
+/**
+ * `bundle` is a path on the host, or null if the host fetches its bundle. A terminal without a line editor cuts a line after 4,095 bytes, so
+ * the script loses its comments, and a download that would never run.
+ */
+export function buildInstallLine(record: Installation, spec: InstanceSpec, bundle: string | null): string {
+  const start = listenScript + reveal(spec.userData);
+  const script = [
+    bundle === null ? "" : findBundle(bundle),
+    removeComments(claimScript(record)),
+    bundle === null ? "" : `if ! has_bundle; then { ${unpackScript(null)} } <"$bundle"; fi`,
+    removeComments(bundle === null ? start : removeDownload(start)),
+    `echo "this machine waits to become ${spec.name} of ${spec.key.cluster}"`,
+  ];
+  return oneLine(script.join("\n"));
+}
+
+const removeComments = (script: string): string => script.replaceAll(/^# .*\n/gm, "");
 
 const findBundle = (path: string): string => `bundle=$(realpath -m -- ${quoted(path)})
 [ -f "$bundle" ] || [ -f /opt/aether/aetherd.js ] || { echo "there is no $bundle; aether cloud bundle FILE makes one" >&2; exit 1; }`;

@@ -131,6 +131,10 @@ export const addNodeCheck = (script: string): string =>
 `,
   );
 
+/** Cuts from a text with {@link startScript}, also a quoted one, the lines that run only with a `bundle_url`. */
+export const removeDownload = (text: string): string =>
+  text.replaceAll(/^fetch\(\) \{\n.*?^\}\n/gms, "").replaceAll(/^ {2}\[ "\$\(cat "\$home\/.*?^(?=\}\n)/gms, "");
+
 /**
  * `start.sh run`, as the unit's user: asks `aetherd --help` whether it knows --join, and else converts the join file to version 1. Every
  * aetherd reads version 1, so it does no harm if --help fails.
