@@ -12,6 +12,7 @@ import { fakeDefaults } from "../testing/hetzner/options.ts";
 import { hetznerOperations } from "../testing/hetzner/operations.ts";
 import { cluster, hetznerSpec, makeServedWorld, networked, noFaults, type HetznerWorld } from "../testing/hetzner/world.ts";
 import { serveFake, type ServedFake } from "../testing/http-fake.ts";
+import { openPort } from "../testing/open-port.ts";
 import { documentOf, PrismWatch } from "../testing/prism.ts";
 import { VirtualClock } from "../testing/virtual-clock.ts";
 
@@ -33,9 +34,9 @@ const calls = new Set<string>();
 /** An image by its number, which has a call of its own. */
 const machines = [networked, { ...networked, image: "114690387" }];
 
-async function makeWorld(): Promise<HetznerWorld> {
+async function makeWorld(machine = networked): Promise<HetznerWorld> {
   const before = async (url: string): Promise<string> => (await watch.before(url)).url;
-  const world = await makeServedWorld(noFaults, undefined, before, { machines });
+  const world = await makeServedWorld(noFaults, undefined, before, { machine, machines });
   return {
     ...world,
     close: async () => {
@@ -46,7 +47,7 @@ async function makeWorld(): Promise<HetznerWorld> {
   };
 }
 
-conformance("hetzner behind Prism", makeWorld);
+conformance("hetzner behind Prism", () => makeWorld());
 
 describe("Prism", () => {
   const { token } = fakeDefaults;
@@ -88,8 +89,15 @@ describe("Prism", () => {
     await runPromise(lbs.deregister("edge", [instance.id], zero));
     const { ref } = await runPromise(certificates.importPem("edge", pem, clusterLabels(cluster.name)));
     await runPromise(certificates.get(ref));
+    world.edge.terminateTls?.("edge");
+    await runPromise(certificates.attach!(ref, "edge", "a.example"));
+    await runPromise(certificates.detach!(ref, "edge"));
     await runPromise(certificates.delete(ref));
     await world.close();
+    // Only servers without a private network need a rule in their firewall.
+    const publicWorld = await makeWorld({ ...networked, networks: [] });
+    await openPort(publicWorld.provider);
+    await publicWorld.close();
     expect(calls).toEqual(new Set(hetznerOperations));
     expect(watch.exchanges).toBeGreaterThan(200);
   });
