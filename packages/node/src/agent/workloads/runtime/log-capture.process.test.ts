@@ -1,4 +1,5 @@
 /** The capture of a real program's output, with no agent at work: the launcher only starts it. */
+import { execFileSync } from "node:child_process";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
@@ -59,10 +60,12 @@ it("each line has its time and stream, and the log has nothing but the program's
   expect((times[3] ?? 0) - before).toBeGreaterThan(300);
 });
 
-it("the program has only its three descriptors", async () => {
+it("the program gets no descriptor of the capture", async () => {
+  // Whatever started the tests may have left a descriptor open, which every child inherits.
+  const ofPlainChild = execFileSync("ls", ["/proc/self/fd"], { encoding: "utf8" });
   await start("exec ls /proc/self/fd");
   await exit();
-  expect(textIn(file(logName))).toBe("0\n1\n2\n3\n");
+  expect(textIn(file(logName))).toBe(ofPlainChild);
 });
 
 it("a capture that is killed, or has gone to sleep, loses no line", { timeout: 90_000 }, async () => {
