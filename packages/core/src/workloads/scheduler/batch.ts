@@ -14,7 +14,7 @@ import { NicAllocator } from "../network/allocate.ts";
 export const batchBytesMax = 512 * 1024;
 /** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
 const headroomBytes = 32 * 1024;
-/** The most bids that one batch scores. The leader sends no heartbeat meanwhile, and twice as many took most of an election timeout on two busy cores. */
+/** The most bids that one batch scores. The leader sends no heartbeat meanwhile; twice as many took most of an election timeout. */
 const effortMax = 50_000;
 
 export class Batch {
