@@ -9,7 +9,7 @@ import { bookedLabels } from "@aether/cloud/internal/contract/derivation";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { clusterFolder } from "../../base/home/home.ts";
 import type { Journal, JournalNode } from "../../base/home/journal.ts";
-import { buildInstallLine } from "./command.ts";
+import { buildInstallLine, warnOfLength } from "./command.ts";
 import { Installer } from "./installer.ts";
 
 const terminalBytesMax = 4_095;
@@ -30,6 +30,7 @@ const unpack = (line: string): string => gunzipSync(Buffer.from(line.split(" ")[
 it.each([false, true])("fits into one line of a terminal (members with agents: %s)", async (agents) => {
   const line = await buildLine(agents);
   expect(line.length).toBeLessThan(terminalBytesMax);
+  expect(warnOfLength(line)).toBeNull();
   expect(unpack(line).includes("agent --member")).toBe(agents);
   expect(spawnSync("sh", ["-n"], { input: unpack(line) }).status).toBe(0);
 });
@@ -46,7 +47,8 @@ it("writes a start script that accepts the unpacked bundle, and says when there 
   expect(start()).toMatchObject({ status: 0, stderr: "" });
 });
 
-it("keeps the download for a host that fetches from bundle_url", async () => {
+it("keeps the download for a host that fetches from bundle_url, and says how to run so long a line", async () => {
   const line = await buildLine(true, `https://example.com/aether.tar.gz#sha256=${"0f".repeat(32)}`);
   expect(unpack(line)).toMatch(/^fetch\(\) \{$.*until fetch/ms);
+  expect(warnOfLength(line)).toMatch(new RegExp(`has ${line.length} bytes.*Paste it into bash.*sh FILE`, "s"));
 });

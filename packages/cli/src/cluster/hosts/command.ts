@@ -47,13 +47,24 @@ export const run: Run = async (call, shell) => {
   const command = buildInstallLine(record, spec, fetches ? null : bundle);
   const source = fetches ? "fetches Aether from bundle_url" : `needs ${bundle} there, made by: aether cloud bundle FILE`;
   shell.err(`Run this on ${host.name}. Keep it secret: it holds the join token of ${node.name}.\nIt ${source}\n`);
+  const warning = warnOfLength(command);
+  if (warning !== null) shell.err(warning);
   printResult(call, shell, { host: host.name, node: node.name, command }, command);
   return exit.done;
 };
 
+/** A terminal without a line editor drops the rest of a longer line (termios(3), canonical mode). */
+const terminalBytesMax = 4_095;
+
+export function warnOfLength(line: string): string | null {
+  if (line.length <= terminalBytesMax) return null;
+  const cause = `The line has ${line.length} bytes, and a shell without a line editor, such as dash, takes only ${terminalBytesMax}.`;
+  return `${cause}\nPaste it into bash, or save it as a file and run: sh FILE\n`;
+}
+
 /**
- * `bundle` is a path on the host, or null if the host fetches its bundle. A terminal without a line editor cuts a line after 4,095 bytes, so
- * the script loses its comments, and a download that would never run.
+ * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments, and
+ * a download that would never run.
  */
 export function buildInstallLine(record: Installation, spec: InstanceSpec, bundle: string | null): string {
   const start = listenScript + reveal(spec.userData);
