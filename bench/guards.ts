@@ -188,11 +188,16 @@ function startHiccups(cluster: BenchCluster, place: number): { stop(): Promise<v
  */
 async function heaps({ stage, cluster, inspectors }: Watched): Promise<Guard[]> {
   const { minutes } = stage.options;
-  await fill({ name: "to a full heap", cluster }, { events: heapWarmEvents, keys: smallKeys });
+  const loadOnce = () => cluster.load({ inFlight: heapInFlight, total: heapLoadEvents, warm: 0 });
+  // Answers are remembered for each client. A load with fewer clients would leave room that fills during the measurement.
+  for (let events = 0; events < heapWarmEvents; events += heapLoadEvents) {
+    report(`to a full heap: ${events.toLocaleString("en")} of ${heapWarmEvents.toLocaleString("en")} events written`);
+    await loadOnce();
+  }
   let running = true;
   let commits = 0;
   const load = (async () => {
-    for (; running; commits += heapLoadEvents) await cluster.load({ inFlight: heapInFlight, total: heapLoadEvents, warm: 0 });
+    for (; running; commits += heapLoadEvents) await loadOnce();
   })();
   // Looked at below; until then it must not count as unhandled.
   load.catch(() => undefined);

@@ -248,7 +248,7 @@ export const parts: readonly Part[] = [
     name: "manyfiles",
     about:
       "volumes of 50,000 and 500,000 small files to another node, beside rsync over ssh (needs root, rsync, sshd, 12 GiB of disk)",
-    minutes: 8,
+    minutes: 13,
     quickMinutes: 0.6,
     scene: null,
     measure: measureManyFiles,
