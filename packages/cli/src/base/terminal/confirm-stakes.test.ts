@@ -1,7 +1,7 @@
 import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
 import { expect, it } from "vitest";
 import { sendWithConsent } from "../placement/stakes.ts";
-import { confirmStakes } from "./confirm-stakes.ts";
+import { askForConsent, confirmStakes } from "./confirm-stakes.ts";
 import { exit, refused } from "./failure.ts";
 import type { Shell } from "./shell.ts";
 
@@ -32,6 +32,16 @@ it("only the volumes that the flag lacks are asked about, and the consent has al
   const stakes = stakesOf(unused("db.0.data"), unused("db.1.data"), unused("db.2.data"));
   const consent = await confirmStakes(terminal("2 volumes").shell, stakes, ["db.0.data"]);
   expect(consent).toEqual({ confirmVolumes: ["db.0.data", "db.1.data", "db.2.data"] });
+});
+
+it("without a terminal, a command with advice of its own does not speak of a rename", async () => {
+  const shell = { inIsTerminal: false } as Shell;
+  const stakes = stakesOf(unused("db.0.data"));
+  const consent = "if that is what you want, add --confirm-volume db.0.data";
+  await expect(askForConsent(shell, stakes, [])).rejects.toMatchObject({
+    hint: `${consent}; if this is a rename, give the volume name = "data" and from = "db"`,
+  });
+  await expect(askForConsent(shell, stakes, [], () => ["use --only"])).rejects.toMatchObject({ hint: `${consent}; use --only` });
 });
 
 it("a workload's first volume is neither shown nor asked about, and adds no field to the request", async () => {

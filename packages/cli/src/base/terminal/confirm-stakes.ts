@@ -29,8 +29,13 @@ export async function confirmStakes(shell: Shell, stakes: Stakes | undefined, co
   return askForConsent(shell, stakes, confirmed);
 }
 
-/** The same for a command that has shown the stakes as a part of its plan. */
-export async function askForConsent(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
+/** The same for a command that has shown the stakes as a part of its plan. The default advice is for a change that comes from a file. */
+export async function askForConsent(
+  shell: Shell,
+  stakes: Stakes | undefined,
+  confirmed: readonly string[],
+  advise = adviseOn,
+): Promise<Consent> {
   // The list may be missing or outdated, and the member judges by its own. So the consent has all that the person has named.
   if (stakes === undefined) return consentTo(confirmed);
   const missing = unconfirmedVolumes(stakes, confirmed);
@@ -40,7 +45,7 @@ export async function askForConsent(shell: Shell, stakes: Stakes | undefined, co
 
   const firstName = first.fullName ?? first.volume;
   const subject = missing.length === 1 ? `volume ${firstName}` : `${missing.length} volumes`;
-  const advice = adviseOn(missing);
+  const advice = advise(missing);
   if (!shell.inIsTerminal) {
     const hint = [`if that is what you want, add ${formatConfirmFlag(missing)}`, ...advice].join("; ");
     throw new Failure(exit.rejected, `this needs your consent for ${subject}, and there is no terminal to ask on`, hint);

@@ -24,6 +24,7 @@ import { watchRestore } from "./watch-restore.ts";
 const waitMs = 600_000;
 /** A plan is made again if others write while a person reads it. After so many plans the command gives up. */
 const plansMax = 5;
+const keepAdvice = "to restore only other things, name them with --only KIND/NAME";
 
 /** `aether backup restore`: plan, ask, do what was shown. */
 export const run: Run = async (call, shell) => {
@@ -64,7 +65,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
-    const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call));
+    const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call), () => [keepAdvice]);
     await confirm(shell, `this changes ${counted(countChanges(plan), "thing")}`, call.switched("yes"));
     try {
       const done = await apply(call, shell, connection, source, plan, consent);
