@@ -88,7 +88,10 @@ it("a fresh checkout of the same tree goes on from the record", () => {
   const changed = makeCheckout();
   changed.write(recordPath, JSON.stringify(earlier.record()));
   changed.write("notes.md", "no suite covers this file");
-  expect(new Set(changed.all("--resume").ran)).toEqual(new Set(["first", "second"]));
+  const rerun = changed.all("--resume");
+  expect(rerun.status).toBe(0);
+  expect(rerun.ran).toHaveLength(2);
+  expect(new Set(rerun.ran)).toEqual(new Set(["first", "second"]));
 });
 
 it.for([
