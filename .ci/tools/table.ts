@@ -70,7 +70,14 @@ export const tools: readonly Tool[] = [
     bare: ["python3-flask", "python3-psycopg2", "python3-redis", "nginx", "redis-server"],
   },
   { for: "backups of volumes", apt: ["restic"] },
-  { for: "single files from the backups of machines", bare: ["sleuthkit", "ntfs-3g"] },
+  {
+    // Installed, ntfs-3g would remove the package fuse, where a computer has it.
+    for: "single files from the backups of machines",
+    bare: ["sleuthkit", "libntfs-3g89"],
+    unpack: ["ntfs-3g"],
+    folder: "aether-ntfs",
+    path: ["sbin", "usr/sbin"],
+  },
   { for: "migrations of volumes", bare: ["rsync"] },
   { for: "backups by SFTP", bare: ["libwrap0"], unpack: ["openssh-server"], folder: "aether-sshd", path: ["usr/sbin"] },
   { for: "backups to S3", conda: "rclone", folder: "aether-rclone", path: ["bin"] },

@@ -73,7 +73,7 @@ async function unpack(archive: Buffer): Promise<Record<string, string>> {
 }
 
 const copies = (): readonly string[] => fs.readdirSync(join(machine.folder, scratchFolder));
-const canRun = ["restic", "qemu-nbd", "fls", "ntfs-3g", "mcopy"].every(has);
+const canRun = ["restic", "qemu-nbd", "fls", "mkntfs", "mcopy"].every(has);
 
 describe.skipIf(!canRun)("the guest's files in a machine's backup", { timeout: 150_000 }, () => {
   beforeAll(async () => {
