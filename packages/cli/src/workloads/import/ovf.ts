@@ -122,8 +122,9 @@ function listDevices(system: Element, deploymentOption: string): readonly Elemen
   const devices = new Map<string, Element>();
   for (const item of findAll(hardware, "item", "storageitem", "ethernetportitem")) {
     if (!belongsToOption(item, deploymentOption) || isRangeLimit(item)) continue;
-    // An item without an InstanceID is numbered by its position.
-    const key = `${field(item, "resourcetype")}/${field(item, "instanceid") || devices.size}`;
+    // An item without an InstanceID is a device of its own, so its key must equal no other item's.
+    const instanceId = field(item, "instanceid");
+    const key = instanceId === "" ? `item ${devices.size}` : `${field(item, "resourcetype")}/${instanceId}`;
     const earlierFields = devices.get(key)?.children ?? [];
     // `field` takes the first child of a name, so the later item's fields stand in front.
     devices.set(key, { ...item, children: [...item.children, ...earlierFields] });

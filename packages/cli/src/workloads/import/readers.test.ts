@@ -84,6 +84,11 @@ it("an OVF's disks and cards are in the order of their addresses, and a guess at
   expect(assumed).toEqual([expect.stringContaining("system.vmdk boots")]);
 });
 
+it.each([7, 8, 9])("an OVF keeps all its disks if item %i has no InstanceID", (id) => {
+  const text = readFixture("vmware.ovf").replace(`<rasd:InstanceID>${id}</rasd:InstanceID>`, "");
+  expect(readOvf(text, "a.ovf")[0]?.disks).toHaveLength(3);
+});
+
 it.each([
   ["100_DMZ", "200_DMZ"],
   ["10.1.0.0/24", "10.2.0.0/24"],
