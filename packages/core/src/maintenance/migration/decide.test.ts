@@ -52,6 +52,23 @@ it("a machine with a private port asks for the same level of agent on its target
   expect(bench.world.by(placements, "node", "a2").map(({ row }) => row.level)).toEqual([7]);
 });
 
+it("the second machine that leaves a node waits for a busy target beyond the auction's deadline", () => {
+  const bench = new MigrationBench();
+  bench.addMachine("mail", "a1");
+  bench.addMachine("wiki", "a2");
+  bench.migrate("a3", "mail");
+  bench.migrate("a3", "wiki");
+  bench.settle("transfer");
+  const id = bench.migrate("a3");
+  for (let pass = 0; pass < 20; pass++) {
+    bench.now += 10_000;
+    bench.settle("transfer");
+  }
+  expect(bench.world.get(migrations, id)).toBeUndefined();
+  bench.settle();
+  expect(bench.guests).toEqual(["a3 running", "a3 running", "a3 running"]);
+});
+
 it("a cancellation wins over a later receipt, also before any controller has run", () => {
   const { bench, id, row } = handedOver();
   bench.try({ type: "CancelOperation", id });

@@ -47,7 +47,7 @@ const choose: Step<MigrationSpec> = {
   deadlineMs: minutes(2),
   begin({ world, spec, target, now }) {
     const fault = sourceFault(world, spec) ?? windowFault(world, target.operation, now);
-    const wait = whyNoTurn(world, spec.from, "begun") ?? busyVolume(world, spec);
+    const wait = whyNoTurn(world, spec.from, "begun", target.operation) ?? busyVolume(world, spec);
     if (fault !== null) return failed(fault);
     return wait === null ? beginning() : waiting(wait);
   },

@@ -156,13 +156,16 @@ export const volumeRoomOf = (world: World, source: PlacementRow): Reservation =>
     noReservation,
   );
 
-/** Why no further migration may leave the node now, or null. `counted`: all that were asked for, or only those that have begun. */
-export function whyNoTurn(world: World, node: string, counted: "requested" | "begun"): string | null {
+/**
+ * Why no further migration may leave the node now, or null. `counted`: all that were asked for, or only those that have begun.
+ * `ownOperation` is not counted, because a migration that begins its auction again must not wait for itself.
+ */
+export function whyNoTurn(world: World, node: string, counted: "requested" | "begun", ownOperation?: string): string | null {
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
   const sources = world
     .by(operations, "is", "open")
-    .flatMap(({ id, row }) => (row.kind === migrationKind ? world.by(targets, "operation", id) : []))
+    .flatMap(({ id, row }) => (row.kind === migrationKind && id !== ownOperation ? world.by(targets, "operation", id) : []))
     .filter(({ row }) => counted === "requested" || row.state === "preparing" || row.state === "active");
   if (sources.length >= migrationsMax.inCluster) return `${sources.length} other migrations are under way`;
   const own = sources.filter(({ row }) => row.node === node).length;

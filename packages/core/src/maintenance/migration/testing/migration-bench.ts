@@ -70,6 +70,13 @@ export class MigrationBench {
     this.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...this.#template, ...changes }) });
   }
 
+  /** A further machine, which runs on this node. */
+  addMachine(id: string, node: NodeName): void {
+    this.try({ type: "DeclareWorkload", id, spec: specOf({}, this.#template) });
+    this.schedule(id, [node]);
+    this.settle();
+  }
+
   /** Raises the cluster and these agents to feature level 7. */
   upgrade(...names: readonly NodeName[]): void {
     this.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
@@ -80,24 +87,24 @@ export class MigrationBench {
   }
 
   /** The id of the operation, or the refusal's message. */
-  migrate(to?: NodeName): string {
+  migrate(to?: NodeName, workload = "db"): string {
     const id = this.#bits().slice(0, 8);
-    const source = this.world.by(placements, "workload", "db").find(({ row }) => isActive(row));
+    const source = this.world.by(placements, "workload", workload).find(({ row }) => isActive(row));
     const decision = this.try({ type: "MigrateInstance", id, placement: source?.id ?? "", to });
     return "rejected" in decision ? decision.message : id;
   }
 
   /** One pass of the scheduler. */
-  schedule(): void {
-    const workload = this.world.get(workloads, "db");
+  schedule(id = "db", nodes: readonly NodeName[] = nodeNames): void {
+    const workload = this.world.get(workloads, id);
     if (workload === undefined) return;
     const { departures, vacancies, events } = planWorkload(this.world, workload, this.now);
-    if (events.length > 0) this.try({ type: "ReconcileWorkload", id: "db" }, leader);
+    if (events.length > 0) this.try({ type: "ReconcileWorkload", id }, leader);
     for (const each of departures) this.try(requestMigration(each, "drain"), leader);
     if (vacancies.length === 0) return;
-    const needs = [...needsIn(this.world, workload.row.spec, "db"), ...vacancies.flatMap((each) => each.needs)];
-    const lots = [{ workload: "db", version: workload.version, selection: 0, patient: false }];
-    this.try({ type: "DecideAuctions", id: "db", lots, selections: [bids.selection], needs, answers: bids.answers }, leader);
+    const needs = [...needsIn(this.world, workload.row.spec, id), ...vacancies.flatMap((each) => each.needs)];
+    const lots = [{ workload: id, version: workload.version, selection: 0, patient: false }];
+    this.try({ type: "DecideAuctions", id, lots, selections: [{ nodes, others: [] }], needs, answers: bids.answers }, leader);
   }
 
   /** One pass of the controller of operations, and one of that which asks for bids. */
