@@ -34,7 +34,7 @@ export function findKeptNode(
   return demands.every((demand) => fitsInto(replaced.row.reservation, demand)) ? node : undefined;
 }
 
-const fitsInto = (held: Reservation, asked: Reservation): boolean =>
+export const fitsInto = (held: Reservation, asked: Reservation): boolean =>
   asked.cpuMillis <= held.cpuMillis &&
   asked.memoryBytes <= held.memoryBytes &&
   // Memory without a balloon weighs more on a node.
