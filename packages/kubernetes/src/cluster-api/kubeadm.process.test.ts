@@ -14,10 +14,12 @@ import { hasKubernetes } from "../testing/kube-cluster.ts";
 import { hasCloudInit } from "./testing/node-disk.ts";
 
 const controllers = process.env["AETHER_TEST_CLUSTER_API"] ?? "";
-const canRun = controllers !== "" && canRunGuests && canMakeLan && hasKubernetes && hasContainerd && hasCloudInit;
+const hasTools = canRunGuests && canMakeLan && hasKubernetes && hasContainerd && hasCloudInit;
 
-describe.skipIf(!canRun)("a control plane in a machine (AETHER_TEST_CLUSTER_API)", { timeout: 3_600_000 }, () => {
+describe.skipIf(controllers === "")("a control plane in a machine (AETHER_TEST_CLUSTER_API)", { timeout: 3_600_000 }, () => {
   it("is made by kubeadm, runs a pod that writes to a disk, and is deleted", async () => {
+    // The runner accepts a skip of this suite, so a missing tool must fail it.
+    expect(hasTools, "the test needs root, and the programs of npm run test:tools").toBe(true);
     const words = ["--net", process.execPath, join(import.meta.dirname, "testing/run.ts"), controllers];
     const run = spawn("unshare", words, { stdio: ["ignore", "pipe", "inherit"] });
     const ended = once(run, "exit");
