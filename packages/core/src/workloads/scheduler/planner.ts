@@ -52,6 +52,7 @@ import {
   countOwedRestarts,
   findSuccessor,
   isChangeTakenBack,
+  isReplacedStillStopping,
   needsSuccessor,
   reviewSuccession,
   searchEndsAt,
@@ -180,7 +181,7 @@ export class Planner {
         : findPendingOfRelease(this.#world, kept, instance, this.#now);
     // An instance that has stopped for its successor keeps the room there, also while it cannot be auctioned yet.
     const held = instance.active.length === 0 ? this.#keepSuccessor(instance) : undefined;
-    const isStillStopping = found === null;
+    const isStillStopping = found === null || (held !== undefined && isReplacedStillStopping(this.#world, instance, held));
     if (isStillStopping) return;
     if ("slot" in found) this.vacancies.push({ ...found, ...(held && { held }) });
     else this.obstacles.push(found);

@@ -15,7 +15,7 @@ import type { WorkloadSpec } from "../spec/spec.ts";
 import { SuccessorChosen } from "../successor/events.ts";
 import { successorId, successors, type Successor, type SuccessorRow } from "../successor/state.ts";
 import { templateAt } from "../workload/state.ts";
-import { findCandidate, ineligibility } from "./eligibility.ts";
+import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
 
@@ -79,6 +79,15 @@ export function reviewSuccession(
   if (successor !== undefined) return describeFault(successor, found, now);
   if (found === null) return { is: "under-way" };
   return "slot" in found ? { is: "unchosen", pending: found } : { is: "blocked", obstacle: found };
+}
+
+/**
+ * Whether a node in contact is still stopping the placement that the successor replaces. The two may share their room and ports, so the
+ * instance waits. After a move that has failed, that placement is not the instance's newest.
+ */
+export function isReplacedStillStopping(world: World, { placements }: Instance, successor: Successor): boolean {
+  const replaced = placements.find(({ id }) => id === successor.row.replaces)?.row;
+  return replaced?.ended === null && placementPresence(world, replaced) === "present";
 }
 
 /** Whether the node's agent can load a successor's inputs. An older one is not waited for. */

@@ -133,6 +133,20 @@ describe("an update that needs no more than the instance has", () => {
   });
 });
 
+it("an update after a move that has failed takes the instance's room only when the old placement has ended", async () => {
+  const m = await cluster(memory(6));
+  m.box("a2").reports = { phase: "refused", message: "the image is damaged" };
+  await m.order("DrainAgent", "a1");
+  await m.order("UndrainAgent", "a1");
+  expect(m.world.by(placements, "workload", "db")).toHaveLength(2);
+  m.stopsTo = "stopping";
+  await m.run("db", {}, memory(5));
+  expect(instancesOf(m)).toEqual(["a1 stopping 1"]);
+  m.stopsTo = "stopped";
+  await m.pass();
+  expect(instancesOf(m)).toEqual(["a1 running 2"]);
+});
+
 describe("a restart while an update cannot start", () => {
   const runsOf = (m: Market) => m.world.by(placements, "node", "a1").map(({ row }) => row.report?.state.run);
 
