@@ -38,7 +38,7 @@ import { isStateful } from "./careful-update.ts";
 import { findCandidate, ineligibility } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
 import { charged, reservationIn } from "./ledger.ts";
-import { findKeptNode, isLackOfRoom, lowestScore } from "./own-room.ts";
+import { findKeptNode, fitsInto, isLackOfRoom, lowestScore } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
@@ -214,6 +214,14 @@ export class WorkloadAuction {
     if (tenant === undefined) return null;
     const { world, ledger } = this.#batch;
     const withInstance = charged(ledger.account("tenant", tenant), demand);
+    // A successor keeps its share of a quota that was lowered after its choice, because the instance has stopped for it. Only the growth
+    // of volumes is not held.
+    const held = pending.held?.row.reservation;
+    if (held !== undefined && fitsInto(held, this.#reservation)) {
+      if (demand.diskBytes <= held.diskBytes) return null;
+      const onlyDisk = { ...noReservation, diskBytes: withInstance.reserved.diskBytes };
+      return quotaExcess(world, tenant, { reserved: onlyDisk, instances: 0 });
+    }
     // The entry that places the instance stops its placement on a lost node, so that placement does not count.
     const lost = findLostPlacement(world, pending);
     return quotaExcess(world, tenant, lost === undefined ? withInstance : charged(withInstance, lost.row.reservation, -1));

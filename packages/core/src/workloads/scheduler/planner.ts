@@ -33,7 +33,7 @@ import { isServing, type Placement } from "../placement/state.ts";
 import { stemsOf } from "../spec/storage.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { successorId, type Successor } from "../successor/state.ts";
+import type { Successor } from "../successor/state.ts";
 import { wantsInstance } from "../workload/state.ts";
 import { AvailabilityBudget, type Hold } from "./availability-budget.ts";
 import { placementPresence } from "./eligibility.ts";
@@ -57,7 +57,6 @@ import {
   reviewSuccession,
   searchEndsAt,
 } from "./succession.ts";
-import { listSuccessorsBeyondQuota } from "./successor-quota.ts";
 import { mayHaveStaleData } from "./volume-rival.ts";
 import { hasStagedRestore } from "./application-volumes.ts";
 import { templateOf } from "../placement/decide.ts";
@@ -101,7 +100,6 @@ export class Planner {
   readonly #workload: Workload;
   readonly #now: number;
   readonly #budget: AvailabilityBudget;
-  readonly #successorsBeyondQuota: ReadonlySet<string>;
   /** Made on first use, since few plans need it. */
   #chooseWhenCutOff: ReturnType<typeof cutOffChooser> | undefined;
 
@@ -110,7 +108,6 @@ export class Planner {
     this.#workload = workload;
     this.#now = now;
     this.#budget = new AvailabilityBudget(world, workload, instances, now);
-    this.#successorsBeyondQuota = new Set(listSuccessorsBeyondQuota(world, workload));
     this.keptReleases = listKeptReleases(world, workload, instances, now);
     this.againAt = this.#isPurgingAdoptedVolume() ? now + purgePollMs : this.#budget.growsAt;
   }
@@ -261,8 +258,6 @@ export class Planner {
     if (!needsSuccessor(this.#world, this.#workload.row.spec, current)) return "none";
     // A move is under way. If `current` is ready, the old placement is about to stop, so `current` must stay. Otherwise the old one serves on.
     if (instance.active.length > 1) return isReady(this.#world, current) ? "in-progress" : "none";
-    // This plan releases such a successor, and the next one asks for an auction.
-    if (this.#successorsBeyondQuota.has(successorId(this.#workload.id, instance.slot))) return "in-progress";
     this.#keepSuccessor(instance);
     const succession = reviewSuccession(this.#world, this.#workload, instance, current, this.#now);
     switch (succession.is) {
@@ -390,8 +385,7 @@ export class Planner {
   /** Finds the instance's successor, if that is still valid, and keeps the plan from releasing it. */
   #keepSuccessor(instance: Instance): Successor | undefined {
     const successor = findSuccessor(this.#world, this.#workload, instance);
-    if (successor === undefined || this.#successorsBeyondQuota.has(successor.id)) return undefined;
-    this.keptSuccessors.add(successor.id);
+    if (successor !== undefined) this.keptSuccessors.add(successor.id);
     return successor;
   }
 

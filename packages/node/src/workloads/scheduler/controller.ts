@@ -162,8 +162,6 @@ class Scheduler implements Reconciler {
     this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].flatMap((id) => workloadsOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
     this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));
-    for (const tenant of changed(tenants))
-      this.#mark(this.#world.by(successors, "tenant", tenant).map(({ id }) => workloadOf(id)));
     if (changed(successors).some((id) => this.#world.get(successors, id) === undefined)) this.#queue.capacityChanged();
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);

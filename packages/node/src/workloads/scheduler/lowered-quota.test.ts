@@ -1,11 +1,13 @@
 /** A tenant's quota is lowered after successors have been chosen for its instances. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
 
 const image = { kind: "container", image: { reference: `registry.example/api@sha256:${"1".repeat(64)}` } } as const;
+const volume = { volumes: [{ name: "data", path: "/data", sizeBytes: 2 * GiB, driver: "folder" }] } as const;
 
 const setQuota = (market: Market, gib: number): Promise<void> =>
   market.order("SetTenant", "shop", { tenant: { quota: { memoryBytes: gib * GiB }, vlan: null } });
@@ -13,15 +15,15 @@ const setQuota = (market: Market, gib: number): Promise<void> =>
 const listReadyRevisions = (market: Market) =>
   market.show("api").instances.flatMap(({ ready, revision }) => (ready ? [revision] : []));
 
-/** The instances of `api` have 1 GiB each, and their node loads an update to `gib`. */
-async function beginUpdate(replicas: number, maxUnavailable: number, gib = 2): Promise<Market> {
+/** The instances of `api` have 1 GiB each, and their node loads an update to 2 GiB. */
+async function beginUpdate(replicas: number, maxUnavailable: number, update: Partial<Template> = {}): Promise<Market> {
   const market = new Market("a1");
   const spec = { tenant: "shop", replicas, maxUnavailable };
   market.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
   market.reportAgent("a1", { level: 7 });
   await setQuota(market, 8);
   await market.run("api", spec, { ...image, ...memory(1) });
-  await market.run("api", spec, { ...image, ...memory(gib) });
+  await market.run("api", spec, { ...image, ...memory(2), ...update });
   expect(market.events("SuccessorChosen")).toHaveLength(replicas);
   return market;
 }
@@ -40,32 +42,32 @@ async function lowerQuotaDuringStops(market: Market, gib: number): Promise<void>
   await market.pass(10_000);
 }
 
-it("an instance runs on while the quota does not hold its update", async () => {
+it("an update keeps the room that it has reserved, and the tenant gets no more", async () => {
   const market = await beginUpdate(1, 1);
   await setQuota(market, 1);
+  await finishLoads(market);
+  expect(listReadyRevisions(market)).toEqual([2]);
+  await market.run("api", { tenant: "shop", replicas: 2 }, { ...image, ...memory(3) });
+  await finishLoads(market);
+  expect(listReadyRevisions(market)).toEqual([2]);
   expect(market.why("api")).toEqual([expect.stringContaining("memory-quota")]);
-  await finishLoads(market);
-  expect(listReadyRevisions(market)).toEqual([1]);
-  await setQuota(market, 2);
-  await finishLoads(market);
+});
+
+it.each([1, 2, 3])("instances that have stopped, %i at a time, start again", async (maxUnavailable) => {
+  const market = await beginUpdate(3, maxUnavailable);
+  await lowerQuotaDuringStops(market, 3);
+  expect(listReadyRevisions(market)).toEqual([2, 2, 2]);
+});
+
+it("an instance that gets a volume starts again too", async () => {
+  const market = await beginUpdate(1, 1, volume);
+  await lowerQuotaDuringStops(market, 1);
   expect(listReadyRevisions(market)).toEqual([2]);
 });
 
-it("instances that have stopped do not keep each other from starting", async () => {
-  const market = await beginUpdate(2, 2);
-  await lowerQuotaDuringStops(market, 2);
-  expect(listReadyRevisions(market)).toEqual([2]);
-});
-
-it("an instance that has stopped gets the quota before those that still run", async () => {
-  const market = await beginUpdate(3, 1);
-  await lowerQuotaDuringStops(market, 4);
-  expect(listReadyRevisions(market)).toEqual([2, 1, 1]);
-});
-
-it("an update that needs no more than before keeps its successors", async () => {
-  const market = await beginUpdate(2, 2, 0.5);
-  await lowerQuotaDuringStops(market, 0.25);
-  expect(listReadyRevisions(market)).toEqual([2, 2]);
-  expect(market.events("SuccessorChosen")).toHaveLength(2);
+it("a new volume is not made beyond the quota of disk", async () => {
+  const market = await beginUpdate(1, 1, volume);
+  await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: GiB }, vlan: null } });
+  await finishLoads(market);
+  expect(market.why("api")).toEqual([expect.stringContaining("disk-quota")]);
 });

@@ -4,6 +4,7 @@ import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/worklo
 import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { SuccessorRow } from "@aether/core/internal/workloads/successor/state";
 import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
 import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
@@ -11,6 +12,7 @@ import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
 import {
   allSuccessors,
+  hasQuotaFor,
   idsOf,
   isWithinQuota,
   mayOverlap,
@@ -31,12 +33,14 @@ export class LogRules {
   readonly #scene: Scene;
   /** The last and the next due time of the only scheduled job. `open`: the run of the last one has neither ended nor been called off. */
   #due = { last: 0, next: 0, open: false };
+  /** The successors before the entry that is evaluated. */
+  #earlierSuccessors: readonly SuccessorRow[] = [];
 
   constructor(scene: Scene) {
     this.#scene = scene;
   }
 
-  committed(events: readonly WorkEvent[]): void {
+  committed(index: number, events: readonly WorkEvent[]): void {
     // The auction of a migration is written at its commit, when its bids are old.
     const isMigration = events.some(({ type }) => type === "PlacementMigrated");
     for (const event of events) {
@@ -48,6 +52,9 @@ export class LogRules {
       else if (event.type === "WorkloadRunEnded") this.#runEnded(event.id);
       if ("others" in event) for (const { reason } of event.others) this.#scene.count(`reason.${reason}`);
     }
+    const successors = allSuccessors(this.#scene.rows);
+    for (const successor of successors) if (successor.chosen.index === index) this.#chosen(successor);
+    this.#earlierSuccessors = successors;
     // The rest checks nothing. It counts the entries in which one instance fills a node while another finds no memory.
     const isFull = (node: string): boolean => memoryOf(placed(this.#scene.rows, { node, ended: null })) === roomOf(node);
     const isShort = events.some((one) => one.type === "AuctionFailed" && one.others.some(({ reason }) => reason === "memory"));
@@ -74,6 +81,14 @@ export class LogRules {
     }
   }
 
+  #chosen({ replaces, node, reservation }: SuccessorRow): void {
+    const replaced = this.#placement(replaces);
+    // An update keeps the room of the placement that it replaces, on that node, whatever the quota is by now.
+    const keepsRoom = replaced.node === node && reservation.memoryBytes <= replaced.reservation.memoryBytes;
+    const hasQuota = hasQuotaFor(this.#scene.rows, this.#specOf(replaced.workload), replaced);
+    hold(keepsRoom || hasQuota, "no auction exceeds a quota", () => `the successor of ${replaces}`);
+  }
+
   #made({ id, workload, slot, node, run, reservation }: Placed): void {
     const { rows } = this.#scene;
     const spec = this.#specOf(workload);
@@ -82,9 +97,9 @@ export class LogRules {
     const fits = memoryOf(onNode) <= roomOf(node) && onNode.filter(({ ports }) => ports !== undefined).length <= 1;
     hold(fits, "no node is overbooked", () => `${node} has ${idsOf(onNode)}`);
     const before = placed(rows, { workload, slot }).at(-2);
-    // An update keeps the room of the placement that it replaces, on that node, whatever the quota is by now.
-    const hasMadeWay = before?.node === node && (before.stop === "updated" || before.stop === "moved");
-    const keepsRoom = hasMadeWay && reservation.memoryBytes <= before.reservation.memoryBytes;
+    // The quota was checked when the successor was chosen, and may have been lowered since.
+    const successor = this.#earlierSuccessors.find(({ replaces }) => replaces.startsWith(`${workload}.${slot}.`));
+    const keepsRoom = successor !== undefined && reservation.memoryBytes <= successor.reservation.memoryBytes;
     hold(keepsRoom || isWithinQuota(rows, spec, 0), "no auction exceeds a quota", () => id);
     const all = placed(rows, { workload, slot, ...(mayOverlap(spec) ? wanted : { ended: null }) });
     // An instance of a service may have its old and its new placement at once, unless it is a singleton or has volumes.

@@ -102,7 +102,7 @@ export class Workloads {
       if (event.type === "PlacementMade") this.#strikeWinner(event.node);
     }
     this.#programRules.checkLeases();
-    this.#logRules.committed(events);
+    this.#logRules.committed(index, events);
   }
 
   #strikeWinner(node: string): void {
