@@ -1,5 +1,5 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
-import type { Reservation } from "../bid/protocol.ts";
+import { plus, type Reservation } from "../bid/protocol.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -18,10 +18,11 @@ import type { Batch } from "./batch.ts";
 import type { Bidder } from "./bidders.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Workload } from "./instances.ts";
-import { excessOver } from "./ledger.ts";
+import { excessOver, roomOfGrowth } from "./ledger.ts";
 import type { PendingInstance } from "./pending-instance.ts";
 import { canLoadInputs, listInputs } from "./succession.ts";
 import { claimEvents, exclusiveIds, reboundOf, type Claimant } from "./volume-claims.ts";
+import { computeVolumeGrowth } from "./volume-growth.ts";
 
 /** The awards to the instances of one workload. */
 export class Awards {
@@ -63,12 +64,13 @@ export class Awards {
   }
 
   /** Lets the winner hold room and ports for an instance whose placement `replaces` runs on, and charges the ledger. */
-  chooseSuccessor(replaces: Placement, { name: node, incarnation }: Bidder): void {
+  chooseSuccessor(replaces: Placement, claimant: Claimant, { name: node, incarnation }: Bidder): void {
     const { world, ledger } = this.#batch;
     const { spec, revision } = this.#workload.row;
     const { tenant } = spec;
     // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
     const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
+    const volumeGrowth = computeVolumeGrowth(world, claimant);
     this.#batch.add(
       SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
         replaces: replaces.id,
@@ -76,6 +78,7 @@ export class Awards {
         incarnation,
         revision,
         reservation: this.#reservation,
+        ...(volumeGrowth && { volumeGrowth }),
         ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
         ...(tenant !== undefined && { tenant }),
         ...(inputs && { inputs }),
@@ -83,9 +86,10 @@ export class Awards {
     );
     // The two placements never run together, so an account that holds the old one pays only for what the new one needs beyond it.
     const growth = excessOver(replaces.row.reservation, this.#reservation);
-    if (node === replaces.row.node) ledger.grow("node", node, growth);
-    else ledger.charge("node", node, this.#reservation);
-    if (tenant !== undefined) ledger.grow("tenant", tenant, growth);
+    const volumeRoom = roomOfGrowth(volumeGrowth, "node");
+    if (node === replaces.row.node) ledger.grow("node", node, plus(growth, volumeRoom));
+    else ledger.charge("node", node, plus(this.#reservation, volumeRoom));
+    if (tenant !== undefined) ledger.grow("tenant", tenant, plus(growth, roomOfGrowth(volumeGrowth, "tenant")));
     for (const port of this.#fixedPorts) ledger.takePort(node, port);
   }
 

@@ -37,7 +37,7 @@ import { buildBid, failureWithoutBidders, type Bidder, type Field } from "./bidd
 import { isStateful } from "./careful-update.ts";
 import { findCandidate, ineligibility } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
-import { charged, reservationIn } from "./ledger.ts";
+import { charged, reservationIn, roomOfGrowth } from "./ledger.ts";
 import { findKeptNode, fitsInto, isLackOfRoom, lowestScore } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
@@ -197,7 +197,7 @@ export class WorkloadAuction {
 
     // The choice of a successor places nothing, and leaves no record of its bids.
     if (pending.seeks === "successor" && pending.replaces !== undefined) {
-      this.#awards.chooseSuccessor(pending.replaces, winner);
+      this.#awards.chooseSuccessor(pending.replaces, this.#claimantOf(pending), winner);
       return null;
     }
     const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
@@ -215,8 +215,9 @@ export class WorkloadAuction {
     const { world, ledger } = this.#batch;
     const withInstance = charged(ledger.account("tenant", tenant), demand);
     // A successor keeps its share of a quota that was lowered after its choice, because the instance has stopped for it. Only the growth
-    // of volumes is not held.
-    const held = pending.held?.row.reservation;
+    // of a volume with several users is not held.
+    const successor = pending.held?.row;
+    const held = successor && plus(successor.reservation, roomOfGrowth(successor.volumeGrowth, "tenant"));
     if (held !== undefined && fitsInto(held, this.#reservation)) {
       if (demand.diskBytes <= held.diskBytes) return null;
       const onlyDisk = { ...noReservation, diskBytes: withInstance.reserved.diskBytes };
@@ -369,8 +370,10 @@ export class WorkloadAuction {
     const ownRoom = ownRoomOf(pending);
     if (ownRoom === undefined) return;
     const { ledger } = this.#batch;
-    ledger.charge("node", ownRoom.node, ownRoom.reservation, times);
-    if (ownRoom.tenant !== undefined) ledger.charge("tenant", ownRoom.tenant, ownRoom.reservation, times);
+    const { node, tenant, reservation } = ownRoom;
+    const volumeGrowth = pending.held?.row.volumeGrowth;
+    ledger.charge("node", node, plus(reservation, roomOfGrowth(volumeGrowth, "node")), times);
+    if (tenant !== undefined) ledger.charge("tenant", tenant, plus(reservation, roomOfGrowth(volumeGrowth, "tenant")), times);
   }
 
   /** Holds room, quota and ports against the later auctions of the batch. */

@@ -18,6 +18,13 @@ const Inputs = Schema.Struct({
   needs: optional(Schema.Array(Schema.String)),
 });
 
+/** What new and growing volumes will add to the node's disk, to its storage pools, and to the tenant's account. */
+const VolumeGrowth = Schema.Struct({
+  nodeBytes: Index,
+  pools: optional(Schema.Record(Schema.String, Index)),
+  tenantBytes: Index,
+});
+
 /** Why the node cannot load the inputs, or null when it has them. */
 export const LoadFault = Schema.NullOr(text(500));
 
@@ -31,6 +38,7 @@ export const SuccessorChosen = defineEvent({
     incarnation: Index,
     revision: Index,
     reservation: madeFields.reservation,
+    volumeGrowth: optional(VolumeGrowth),
     ports: madeFields.ports,
     tenant: optional(Name),
     /** Left out if there is nothing to load, or the node's agent is too old to load it. */

@@ -1,4 +1,4 @@
-/** A tenant's quota is lowered after successors have been chosen for its instances. */
+/** What a successor holds is still there when its instance has stopped: its share of a quota, and the room for larger volumes. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -15,12 +15,17 @@ const setQuota = (market: Market, gib: number): Promise<void> =>
 const listReadyRevisions = (market: Market) =>
   market.show("api").instances.flatMap(({ ready, revision }) => (ready ? [revision] : []));
 
-/** The instances of `api` have 1 GiB each, and their node loads an update to 2 GiB. */
-async function beginUpdate(replicas: number, maxUnavailable: number, update: Partial<Template> = {}): Promise<Market> {
+function makeMarket(): Market {
   const market = new Market("a1");
-  const spec = { tenant: "shop", replicas, maxUnavailable };
   market.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
   market.reportAgent("a1", { level: 7 });
+  return market;
+}
+
+/** The instances of `api` have 1 GiB each, and their node loads an update to 2 GiB. */
+async function beginUpdate(replicas: number, maxUnavailable: number, update: Partial<Template> = {}): Promise<Market> {
+  const market = makeMarket();
+  const spec = { tenant: "shop", replicas, maxUnavailable };
   await setQuota(market, 8);
   await market.run("api", spec, { ...image, ...memory(1) });
   await market.run("api", spec, { ...image, ...memory(2), ...update });
@@ -65,9 +70,27 @@ it("an instance that gets a volume starts again too", async () => {
   expect(listReadyRevisions(market)).toEqual([2]);
 });
 
-it("a new volume is not made beyond the quota of disk", async () => {
+it("a new volume keeps its share of the quota of disk", async () => {
   const market = await beginUpdate(1, 1, volume);
   await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: GiB }, vlan: null } });
   await finishLoads(market);
-  expect(market.why("api")).toEqual([expect.stringContaining("disk-quota")]);
+  expect(listReadyRevisions(market)).toEqual([2]);
+});
+
+it.each([
+  { limit: "disk", quotaGib: 500, volumeGib: 60 },
+  { limit: "disk-quota", quotaGib: 50, volumeGib: 40 },
+])("an instance runs on if its $limit holds only its sibling's larger volume", async ({ limit, quotaGib, volumeGib }) => {
+  const market = makeMarket();
+  await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: quotaGib * GiB }, vlan: null } });
+  for (const gib of [10, volumeGib]) {
+    const volumes = [{ ...volume.volumes[0], sizeBytes: gib * GiB }];
+    await market.run("api", { tenant: "shop", replicas: 2 }, { ...image, volumes });
+  }
+  // The second instance's auction is repeated meanwhile, and must find the room taken each time.
+  await market.pass(60_000);
+  await finishLoads(market);
+  await market.pass(60_000);
+  expect(listReadyRevisions(market)).toEqual([2, 1]);
+  expect(market.why("api")).toEqual([expect.stringContaining(`${limit}:`)]);
 });
