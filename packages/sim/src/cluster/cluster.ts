@@ -88,6 +88,7 @@ export class Cluster {
   /** Submissions that were not answered yet: who took each, and when. */
   readonly #unanswered = new Set<OpenCall>();
   readonly #liveness = new LivenessCheck();
+  #commonClockOffsetMs = 0;
 
   constructor(plan: Plan) {
     this.plan = plan;
@@ -174,9 +175,16 @@ export class Cluster {
     const name = `n${this.nodes.length + 1}`;
     const draw = this.stream("clocks");
     const rate = 1 + draw.between(-this.plan.skew, this.plan.skew);
-    const node = new SimNode(this, name, { rate, wallOffsetMs: draw.between(-1, 1) * this.plan.wallStepMs });
+    const wallOffsetMs = this.#commonClockOffsetMs + draw.between(-1, 1) * this.plan.wallStepMs;
+    const node = new SimNode(this, name, { rate, wallOffsetMs });
     this.nodes.push(node);
     return node;
+  }
+
+  /** Nodes that are added later get the step too. Most runs have no cluster clock, so the log's time would stand still while such a node leads. */
+  stepAllClocks(ms: number): void {
+    this.#commonClockOffsetMs += ms;
+    for (const node of this.nodes) node.stepClock(ms);
   }
 
   /** Runs a check outside of what it checks, so that no member can catch what it throws. */

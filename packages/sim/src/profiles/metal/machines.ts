@@ -145,7 +145,7 @@ export class Machines {
   #jump(ms: number): void {
     const { cluster } = this.#lab.scene;
     cluster.world.record("world", `all members' clocks are set ${ms / minute} minutes ahead`);
-    for (const node of cluster.nodes) node.stepClock(ms);
+    cluster.stepAllClocks(ms);
   }
 
   #injectFaults(): void {

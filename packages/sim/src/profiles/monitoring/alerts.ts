@@ -69,7 +69,7 @@ export class Alerts {
     this.#scene.repeat("clocks back", this.#scene.plan.timeStepsPerS, () => {
       this.#scene.count("stepsBack");
       cluster.world.record("world", "all members' clocks are set a minute back");
-      for (const node of cluster.nodes) node.stepClock(-60_000);
+      cluster.stepAllClocks(-60_000);
     });
   }
 

@@ -98,5 +98,5 @@ function hangDisks(scene: Scene): void {
 function stepTime(scene: Scene): void {
   scene.count("timeSteps");
   scene.cluster.world.record("world", "all members' clocks are set a minute ahead");
-  for (const node of scene.cluster.nodes) node.stepClock(60_000);
+  scene.cluster.stepAllClocks(60_000);
 }
