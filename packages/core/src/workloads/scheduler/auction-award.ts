@@ -1,5 +1,5 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
-import { plus, type Reservation } from "../bid/protocol.ts";
+import type { Reservation } from "../bid/protocol.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -18,7 +18,7 @@ import type { Batch } from "./batch.ts";
 import type { Bidder } from "./bidders.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Workload } from "./instances.ts";
-import { excessOver, roomOfGrowth } from "./ledger.ts";
+import { excessOver, heldBySuccessor } from "./ledger.ts";
 import type { PendingInstance } from "./pending-instance.ts";
 import { canLoadInputs, listInputs } from "./succession.ts";
 import { claimEvents, exclusiveIds, reboundOf, type Claimant } from "./volume-claims.ts";
@@ -71,25 +71,25 @@ export class Awards {
     // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
     const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
     const volumeGrowth = computeVolumeGrowth(world, claimant);
+    const room = { reservation: this.#reservation, ...(volumeGrowth && { volumeGrowth }) };
     this.#batch.add(
       SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
         replaces: replaces.id,
         node,
         incarnation,
         revision,
-        reservation: this.#reservation,
-        ...(volumeGrowth && { volumeGrowth }),
+        ...room,
         ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
         ...(tenant !== undefined && { tenant }),
         ...(inputs && { inputs }),
       }),
     );
     // The two placements never run together, so an account that holds the old one pays only for what the new one needs beyond it.
-    const growth = excessOver(replaces.row.reservation, this.#reservation);
-    const volumeRoom = roomOfGrowth(volumeGrowth, "node");
-    if (node === replaces.row.node) ledger.grow("node", node, plus(growth, volumeRoom));
-    else ledger.charge("node", node, plus(this.#reservation, volumeRoom));
-    if (tenant !== undefined) ledger.grow("tenant", tenant, plus(growth, roomOfGrowth(volumeGrowth, "tenant")));
+    const before = replaces.row.reservation;
+    const heldOfNode = heldBySuccessor(room, "node");
+    if (node === replaces.row.node) ledger.grow("node", node, excessOver(before, heldOfNode));
+    else ledger.charge("node", node, heldOfNode);
+    if (tenant !== undefined) ledger.grow("tenant", tenant, excessOver(before, heldBySuccessor(room, "tenant")));
     for (const port of this.#fixedPorts) ledger.takePort(node, port);
   }
 

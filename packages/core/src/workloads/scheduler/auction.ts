@@ -31,13 +31,14 @@ import { poolRules } from "../pool/state.ts";
 import { needsIn } from "../secret/needs.ts";
 import { fixedPortKeys } from "../spec/fixed-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { successorId, successors } from "../successor/state.ts";
 import { Awards, findLostPlacement } from "./auction-award.ts";
 import type { Batch } from "./batch.ts";
 import { buildBid, failureWithoutBidders, type Bidder, type Field } from "./bidders.ts";
 import { isStateful } from "./careful-update.ts";
 import { findCandidate, ineligibility } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
-import { charged, reservationIn, roomOfGrowth } from "./ledger.ts";
+import { charged, excessOver, heldBySuccessor, reservationIn } from "./ledger.ts";
 import { findKeptNode, fitsInto, isLackOfRoom, lowestScore } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
@@ -213,11 +214,10 @@ export class WorkloadAuction {
     const { tenant } = this.#spec;
     if (tenant === undefined) return null;
     const { world, ledger } = this.#batch;
-    const withInstance = charged(ledger.account("tenant", tenant), demand);
+    const withInstance = charged(ledger.account("tenant", tenant), plus(demand, this.#shareOfFaultySuccessor(pending), -1));
     // A successor keeps its share of a quota that was lowered after its choice, because the instance has stopped for it. Only the growth
     // of a volume with several users is not held.
-    const successor = pending.held?.row;
-    const held = successor && plus(successor.reservation, roomOfGrowth(successor.volumeGrowth, "tenant"));
+    const held = pending.held && heldBySuccessor(pending.held.row, "tenant");
     if (held !== undefined && fitsInto(held, this.#reservation)) {
       if (demand.diskBytes <= held.diskBytes) return null;
       const onlyDisk = { ...noReservation, diskBytes: withInstance.reserved.diskBytes };
@@ -226,6 +226,13 @@ export class WorkloadAuction {
     // The entry that places the instance stops its placement on a lost node, so that placement does not count.
     const lost = findLostPlacement(world, pending);
     return quotaExcess(world, tenant, lost === undefined ? withInstance : charged(withInstance, lost.row.reservation, -1));
+  }
+
+  /** A new choice replaces a successor whose node cannot load the inputs, and so takes over its share of the quota. */
+  #shareOfFaultySuccessor({ seeks, slot, replaces }: PendingInstance): Reservation {
+    if (seeks !== "successor" || replaces === undefined) return noReservation;
+    const faulty = this.#batch.world.get(successors, successorId(this.#workload.id, slot))?.row;
+    return faulty === undefined ? noReservation : excessOver(replaces.row.reservation, heldBySuccessor(faulty, "tenant"));
   }
 
   /** The addresses for a bridged machine, or why it can have none. They are taken only when the instance is placed. */
@@ -370,10 +377,10 @@ export class WorkloadAuction {
     const ownRoom = ownRoomOf(pending);
     if (ownRoom === undefined) return;
     const { ledger } = this.#batch;
-    const { node, tenant, reservation } = ownRoom;
-    const volumeGrowth = pending.held?.row.volumeGrowth;
-    ledger.charge("node", node, plus(reservation, roomOfGrowth(volumeGrowth, "node")), times);
-    if (tenant !== undefined) ledger.charge("tenant", tenant, plus(reservation, roomOfGrowth(volumeGrowth, "tenant")), times);
+    const roomOf = (index: "node" | "tenant"): Reservation =>
+      pending.held === undefined ? ownRoom.reservation : heldBySuccessor(pending.held.row, index);
+    ledger.charge("node", ownRoom.node, roomOf("node"), times);
+    if (ownRoom.tenant !== undefined) ledger.charge("tenant", ownRoom.tenant, roomOf("tenant"), times);
   }
 
   /** Holds room, quota and ports against the later auctions of the batch. */

@@ -1,5 +1,5 @@
 /** What is reserved on nodes and by tenants: the rows' sums, and what one batch of auctions has added to them so far. */
-import { fromSums, noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
+import { fromSums, noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { unitBytes } from "../bid/score.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -47,30 +47,34 @@ export function sumAccount(world: World, index: "node" | "tenant", key: string):
 }
 
 /** While the placement that it replaces is still in the account, a successor adds only what it needs beyond that. */
-function withSuccessor(world: World, before: Account, index: "node" | "tenant", successor: SuccessorRow): Account {
-  const { volumeGrowth } = successor;
-  const account =
-    volumeGrowth === undefined ? before : { ...before, reserved: plus(before.reserved, roomOfGrowth(volumeGrowth, index)) };
+function withSuccessor(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow): Account {
+  const held = heldBySuccessor(successor, index);
   const replaced = world.get(placements, successor.replaces)?.row;
-  if (replaced === undefined) return charged(account, successor.reservation);
+  if (replaced === undefined) return charged(account, held);
   const isInAccount = index === "tenant" ? isActive(replaced) : replaced.ended === null && replaced.node === successor.node;
-  if (!isInAccount) return charged(account, successor.reservation);
-  return { ...account, reserved: plus(account.reserved, excessOver(replaced.reservation, successor.reservation)) };
+  if (!isInAccount) return charged(account, held);
+  return { ...account, reserved: plus(account.reserved, excessOver(replaced.reservation, held)) };
 }
 
-/** What the growth of a successor's volumes takes of its node or of its tenant. */
-export function roomOfGrowth(growth: SuccessorRow["volumeGrowth"], index: "node" | "tenant"): Room {
-  if (growth === undefined) return noReservation;
-  if (index === "tenant") return { diskBytes: growth.tenantBytes };
-  return { diskBytes: growth.nodeBytes, ...(growth.pools && { pooled: growth.pools }) };
+/** What a successor holds of its node or of its tenant: the room of the next placement, and the growth of its volumes. */
+export function heldBySuccessor(
+  { reservation, volumeGrowth }: Pick<SuccessorRow, "reservation" | "volumeGrowth">,
+  index: "node" | "tenant",
+): Reservation {
+  if (volumeGrowth === undefined) return reservation;
+  const { nodeBytes, pools, tenantBytes } = volumeGrowth;
+  if (index === "tenant") return plus(reservation, { diskBytes: tenantBytes });
+  return plus(reservation, { diskBytes: nodeBytes, ...(pools && { pooled: pools }) });
 }
 
+/** `held` is a placement's reservation, which has nothing in storage pools. */
 export const excessOver = (held: Reservation, asked: Reservation): Reservation => ({
   cpuMillis: Math.max(0, asked.cpuMillis - held.cpuMillis),
   memoryBytes: Math.max(0, asked.memoryBytes - held.memoryBytes),
   diskBytes: Math.max(0, asked.diskBytes - held.diskBytes),
   balloonBytes: Math.max(0, asked.balloonBytes - held.balloonBytes),
   units: Math.max(0, asked.units - held.units),
+  ...(asked.pooled && { pooled: asked.pooled }),
 });
 
 /** The sum of these accounts, for readers. */

@@ -1,5 +1,6 @@
 /** What a successor holds is still there when its instance has stopped: its share of a quota, and the room for larger volumes. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { successors } from "@aether/core/internal/workloads/successor/state";
@@ -93,4 +94,21 @@ it.each([
   await market.pass(60_000);
   expect(listReadyRevisions(market)).toEqual([2, 1]);
   expect(market.why("api")).toEqual([expect.stringContaining(`${limit}:`)]);
+});
+
+it("a successor that cannot load its update leaves its share of the quota to the next one", async () => {
+  const market = await beginUpdate(1, 1, volume);
+  market.join("a2");
+  await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: 2 * GiB, memoryBytes: 2 * GiB }, vlan: null } });
+  const { chosen } = market.world.get(successors, "api.0")!.row;
+  market.receipt("a1", "ReportSuccessor", "api.0", { index: chosen.index, fault: "no space left on device" });
+  await market.pass(180_000);
+  expect(market.where("api")).toEqual(["a2 running"]);
+});
+
+it("a volume's growth takes the disk that the old placement gives up", async () => {
+  const market = makeMarket();
+  await market.run("api", {}, { ...image, resources: { cpuMillis: 100, memoryBytes: GiB, diskBytes: 50 * GiB } });
+  await market.run("api", {}, { ...image, volumes: [{ ...volume.volumes[0], sizeBytes: 60 * GiB }] });
+  expect(sumAccount(market.world, "node", "a1").reserved.diskBytes).toBe(60 * GiB);
 });
