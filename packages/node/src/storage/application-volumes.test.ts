@@ -10,9 +10,10 @@ import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
 import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
 import { resolveName } from "@aether/core/internal/workloads/names/resolve";
 import { placements } from "@aether/core/internal/workloads/placement/state";
+import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { liveUsersOf } from "@aether/core/internal/workloads/placement/volume-users";
-import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Site } from "../delivery/deployments/testing/site.ts";
 import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
@@ -153,6 +154,26 @@ describe("an application's volume", () => {
     const site = await deployed();
     await site.deploy(shop().replace("1GiB", "2GiB"));
     expect([site.volume().sizeBytes, site.events("VolumeGrown").length]).toEqual([2 * GiB, 1]);
+  });
+
+  it("keeps the room for its growth while its users stop, and holds it once", async () => {
+    const site = await deployed();
+    const [node = ""] = site.nodes();
+    const readReservedDisk = (): number => sumAccount(site.world, "node", node).reserved.diskBytes;
+    site.stopsTo = "stopping";
+    await site.deploy(shop().replace("1GiB", "60GiB"));
+    await site.pass(10_000);
+    expect(site.events("SuccessorChosen")).toHaveLength(3);
+    const resources = { cpuMillis: 100, memoryBytes: GiB, diskBytes: 50 * GiB };
+    await site.run("rival", { constraints: { ...specOf().constraints, nodes: [node] } }, { resources });
+    expect(site.why("rival")).toContainEqual(expect.stringContaining("disk:"));
+    expect(readReservedDisk()).toBe(60 * GiB);
+
+    site.stopsTo = "stopped";
+    await site.pass(120_000);
+    expect(site.running()).toBe("web ×2, worker ×1");
+    expect(site.volume().sizeBytes).toBe(60 * GiB);
+    expect(readReservedDisk()).toBe(60 * GiB);
   });
 
   it("stops all users for a drain, and they wait for its node", async () => {

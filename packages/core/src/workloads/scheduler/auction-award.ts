@@ -1,5 +1,5 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
-import type { Reservation } from "../bid/protocol.ts";
+import { plus, type Reservation } from "../bid/protocol.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -11,18 +11,18 @@ import { PlacementMade } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
 import { templateFeatureLevel } from "../spec/feature-level.ts";
 import { isSingleton } from "../spec/lease.ts";
-import { SuccessorChosen, SuccessorReleased } from "../successor/events.ts";
+import { SuccessorChosen, SuccessorReleased, type WantedVolume } from "../successor/events.ts";
 import { successorId, successors } from "../successor/state.ts";
 import { tenants } from "../tenant/state.ts";
 import type { Batch } from "./batch.ts";
 import type { Bidder } from "./bidders.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Workload } from "./instances.ts";
-import { excessOver, heldBySuccessor } from "./ledger.ts";
+import { excessOver } from "./ledger.ts";
 import type { PendingInstance } from "./pending-instance.ts";
 import { canLoadInputs, listInputs } from "./succession.ts";
-import { claimEvents, exclusiveIds, reboundOf, type Claimant } from "./volume-claims.ts";
-import { computeVolumeGrowth } from "./volume-growth.ts";
+import { claimEvents, exclusiveIds, listGrowingVolumes, reboundOf, type Claimant } from "./volume-claims.ts";
+import { isGrowthHeld, sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
 
 /** The awards to the instances of one workload. */
 export class Awards {
@@ -70,15 +70,15 @@ export class Awards {
     const { tenant } = spec;
     // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
     const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
-    const volumeGrowth = computeVolumeGrowth(world, claimant);
-    const room = { reservation: this.#reservation, ...(volumeGrowth && { volumeGrowth }) };
+    const growingVolumes = listGrowingVolumes(world, claimant);
     this.#batch.add(
       SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
         replaces: replaces.id,
         node,
         incarnation,
         revision,
-        ...room,
+        reservation: this.#reservation,
+        ...(growingVolumes.length > 0 && { growingVolumes }),
         ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
         ...(tenant !== undefined && { tenant }),
         ...(inputs && { inputs }),
@@ -86,11 +86,21 @@ export class Awards {
     );
     // The two placements never run together, so an account that holds the old one pays only for what the new one needs beyond it.
     const before = replaces.row.reservation;
-    const heldOfNode = heldBySuccessor(room, "node");
+    const heldOfNode = this.#roomToHold(growingVolumes, "node", node);
     if (node === replaces.row.node) ledger.grow("node", node, excessOver(before, heldOfNode));
     else ledger.charge("node", node, heldOfNode);
-    if (tenant !== undefined) ledger.grow("tenant", tenant, excessOver(before, heldBySuccessor(room, "tenant")));
+    if (tenant !== undefined) ledger.grow("tenant", tenant, excessOver(before, this.#roomToHold(growingVolumes, "tenant", tenant)));
     for (const port of this.#fixedPorts) ledger.takePort(node, port);
+    // Another user of a volume must see a new hold in the rows, or it would need the same room again.
+    const newlyHeld = growingVolumes.filter((volume) => !isGrowthHeld(world, volume));
+    for (const { id } of newlyHeld) this.#batch.claimed.add(id);
+  }
+
+  /** The room of the next placement, and the growth of its volumes that no other successor holds of this account. */
+  #roomToHold(growingVolumes: readonly WantedVolume[], index: "node" | "tenant", key: string): Reservation {
+    const { world } = this.#batch;
+    const demand = plus(this.#reservation, sumGrowth(world, growingVolumes, index));
+    return plus(demand, sumHeldGrowth(world, growingVolumes, index, key), -1);
   }
 
   /** The event leaves out each field that has its default. placement/events.ts explains the fields. */

@@ -12,7 +12,8 @@
  * reserved, with the placements made so far. The batch's `effort` counts the work done, so that the caller can limit it.
  *
  * An instance's *own room* is what the ledger has reserved for the instance itself: its running placement while it seeks a successor, and
- * its successor's room once it has stopped. Own room and own ports count as free in the instance's auction.
+ * its successor's room once it has stopped. So is the growth of its volumes that any successor holds. Own room and own ports count as free
+ * in the instance's auction.
  */
 import type { Selection } from "../auction/commands.ts";
 import { AuctionFailed, AuctionWon, type Bid, type Tally } from "../auction/events.ts";
@@ -38,15 +39,16 @@ import { buildBid, failureWithoutBidders, type Bidder, type Field } from "./bidd
 import { isStateful } from "./careful-update.ts";
 import { findCandidate, ineligibility } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
-import { charged, excessOver, heldBySuccessor, reservationIn } from "./ledger.ts";
+import { charged, reservationIn } from "./ledger.ts";
 import { findKeptNode, fitsInto, isLackOfRoom, lowestScore } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
 import { findSuccessor } from "./succession.ts";
 import { quotaExcess } from "./tenant-quota.ts";
-import { volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
+import { listGrowingVolumes, volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
 import { roomOfGroup } from "./volume-group.ts";
+import { sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
 import { findGroupBar, withGroupDetail } from "./group-auction.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. `awaitsTrial` is false once that wait is over. */
@@ -212,27 +214,25 @@ export class WorkloadAuction {
   /** Why the tenant's quota cannot hold the instance, or null. */
   #checkQuota(pending: PendingInstance, demand: Reservation): Reason | null {
     const { tenant } = this.#spec;
-    if (tenant === undefined) return null;
+    if (tenant === undefined || this.#hasShareOfQuota(pending, demand)) return null;
     const { world, ledger } = this.#batch;
-    const withInstance = charged(ledger.account("tenant", tenant), plus(demand, this.#shareOfFaultySuccessor(pending), -1));
-    // A successor keeps its share of a quota that was lowered after its choice, because the instance has stopped for it. Only the growth
-    // of a volume with several users is not held.
-    const held = pending.held && heldBySuccessor(pending.held.row, "tenant");
-    if (held !== undefined && fitsInto(held, this.#reservation)) {
-      if (demand.diskBytes <= held.diskBytes) return null;
-      const onlyDisk = { ...noReservation, diskBytes: withInstance.reserved.diskBytes };
-      return quotaExcess(world, tenant, { reserved: onlyDisk, instances: 0 });
-    }
+    const withInstance = charged(ledger.account("tenant", tenant), demand);
     // The entry that places the instance stops its placement on a lost node, so that placement does not count.
     const lost = findLostPlacement(world, pending);
     return quotaExcess(world, tenant, lost === undefined ? withInstance : charged(withInstance, lost.row.reservation, -1));
   }
 
-  /** A new choice replaces a successor whose node cannot load the inputs, and so takes over its share of the quota. */
-  #shareOfFaultySuccessor({ seeks, slot, replaces }: PendingInstance): Reservation {
-    if (seeks !== "successor" || replaces === undefined) return noReservation;
-    const faulty = this.#batch.world.get(successors, successorId(this.#workload.id, slot))?.row;
-    return faulty === undefined ? noReservation : excessOver(replaces.row.reservation, heldBySuccessor(faulty, "tenant"));
+  /**
+   * A successor keeps its share of a quota that was lowered after its choice, because the instance stops for it. If its node cannot load the
+   * inputs, the next choice takes over that share.
+   */
+  #hasShareOfQuota({ seeks, slot, held }: PendingInstance, demand: Reservation): boolean {
+    const { world } = this.#batch;
+    const successor = seeks === "successor" ? world.get(successors, successorId(this.#workload.id, slot)) : held;
+    if (successor === undefined) return false;
+    const { reservation, growingVolumes = [] } = successor.row;
+    const share = plus(reservation, sumGrowth(world, growingVolumes, "tenant"));
+    return fitsInto(share, demand);
   }
 
   /** The addresses for a bridged machine, or why it can have none. They are taken only when the instance is placed. */
@@ -374,13 +374,23 @@ export class WorkloadAuction {
 
   /** Takes the instance's own room out of the ledger (-1), or puts it back (1). */
   #chargeOwnRoom(pending: PendingInstance, times: 1 | -1): void {
+    this.#chargeHeldGrowth(pending, times);
     const ownRoom = ownRoomOf(pending);
     if (ownRoom === undefined) return;
     const { ledger } = this.#batch;
-    const roomOf = (index: "node" | "tenant"): Reservation =>
-      pending.held === undefined ? ownRoom.reservation : heldBySuccessor(pending.held.row, index);
-    ledger.charge("node", ownRoom.node, roomOf("node"), times);
-    if (ownRoom.tenant !== undefined) ledger.charge("tenant", ownRoom.tenant, roomOf("tenant"), times);
+    ledger.charge("node", ownRoom.node, ownRoom.reservation, times);
+    if (ownRoom.tenant !== undefined) ledger.charge("tenant", ownRoom.tenant, ownRoom.reservation, times);
+  }
+
+  /** Whichever user of a volume is placed first enlarges it, and so takes the room that any of them holds for that. */
+  #chargeHeldGrowth(pending: PendingInstance, times: 1 | -1): void {
+    const { world, ledger } = this.#batch;
+    const growing = pending.held?.row.growingVolumes ?? listGrowingVolumes(world, this.#claimantOf(pending));
+    if (growing.length === 0) return;
+    const node = pending.node ?? ownRoomOf(pending)?.node;
+    if (node !== undefined) ledger.grow("node", node, sumHeldGrowth(world, growing, "node", node), times);
+    const { tenant } = this.#spec;
+    if (tenant !== undefined) ledger.grow("tenant", tenant, sumHeldGrowth(world, growing, "tenant", tenant), times);
   }
 
   /** Holds room, quota and ports against the later auctions of the batch. */

@@ -27,7 +27,7 @@ export class Batch {
   readonly announced: ReadonlySet<string>;
   readonly events: DomainEvent[] = [];
   readonly stopped = new Set<string>();
-  /** The volumes that its placements write to. `world` does not show that yet. */
+  /** The volumes that its placements write to, or whose growth its successors begin to hold. `world` does not show that yet. */
   readonly claimed = new Set<string>();
   /** The number of the next auction. */
   n = 0;

@@ -15,6 +15,7 @@ import { routings } from "../../delivery/routing/state.ts";
 import type { Usage } from "./shapes.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
+import { collectHeldVolumes, sumGrowth } from "./volume-growth.ts";
 
 export interface Account {
   reserved: Reservation;
@@ -43,28 +44,30 @@ export function sumAccount(world: World, index: "node" | "tenant", key: string):
     reserved: [...moving, drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
     instances: world.countBy(placements, index, key),
   };
-  return world.by(successors, index, key).reduce((sum, { row }) => withSuccessor(world, sum, index, row), account);
+  return withSuccessors(world, account, index, key);
+}
+
+/** Each successor holds the room of its next placement, and the growth of those of its volumes that no earlier one has counted. */
+function withSuccessors(world: World, account: Account, index: "node" | "tenant", key: string): Account {
+  const holders = world.by(successors, index, key);
+  const uncounted = collectHeldVolumes(holders);
+  let sum = account;
+  for (const { row } of holders) {
+    const growing = (row.growingVolumes ?? []).flatMap(({ id }) => uncounted.get(id) ?? []);
+    for (const { id } of growing) uncounted.delete(id);
+    const held = plus(row.reservation, sumGrowth(world, growing, index));
+    sum = withHeldRoom(world, sum, index, row, held);
+  }
+  return sum;
 }
 
 /** While the placement that it replaces is still in the account, a successor adds only what it needs beyond that. */
-function withSuccessor(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow): Account {
-  const held = heldBySuccessor(successor, index);
+function withHeldRoom(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow, held: Reservation): Account {
   const replaced = world.get(placements, successor.replaces)?.row;
   if (replaced === undefined) return charged(account, held);
   const isInAccount = index === "tenant" ? isActive(replaced) : replaced.ended === null && replaced.node === successor.node;
   if (!isInAccount) return charged(account, held);
   return { ...account, reserved: plus(account.reserved, excessOver(replaced.reservation, held)) };
-}
-
-/** What a successor holds of its node or of its tenant: the room of the next placement, and the growth of its volumes. */
-export function heldBySuccessor(
-  { reservation, volumeGrowth }: Pick<SuccessorRow, "reservation" | "volumeGrowth">,
-  index: "node" | "tenant",
-): Reservation {
-  if (volumeGrowth === undefined) return reservation;
-  const { nodeBytes, pools, tenantBytes } = volumeGrowth;
-  if (index === "tenant") return plus(reservation, { diskBytes: tenantBytes });
-  return plus(reservation, { diskBytes: nodeBytes, ...(pools && { pooled: pools }) });
 }
 
 /** `held` is a placement's reservation, which has nothing in storage pools. */
@@ -110,10 +113,10 @@ export class Ledger {
     Object.assign(account, charged(account, reservation, times));
   }
 
-  /** Reserves more for an instance that the account has already. */
-  grow(index: "node" | "tenant", key: string, excess: Reservation): void {
+  /** Reserves more for an instance that the account has already, or with -1 less. */
+  grow(index: "node" | "tenant", key: string, excess: Reservation, times: 1 | -1 = 1): void {
     const account = this.account(index, key);
-    account.reserved = plus(account.reserved, excess);
+    account.reserved = plus(account.reserved, excess, times);
   }
 
   /** `own`: the keys that the asking instance holds on this node. They do not stand in the way of one that overlaps them. */

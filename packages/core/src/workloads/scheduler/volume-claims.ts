@@ -30,14 +30,13 @@ import { placements, type Placement } from "../placement/state.ts";
 import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import * as events from "../../storage/volume/events.ts";
 import { asMigrated, lacksOrigin, unbound, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { noReservation, plus, type Room } from "../bid/protocol.ts";
+import type { Room } from "../bid/protocol.ts";
 import {
   applicationVolumeIds,
   entryFor,
   isPlugged,
   isReader,
   isShared,
-  roomFor,
   slotOf,
   storageKey,
   storageOf,
@@ -52,6 +51,8 @@ import { isApplicationVolume, mountingWorkloads, volumeFullName } from "../place
 import { sharingEvents, sharingObstacle } from "./application-volumes.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { stopTargetOf } from "../placement/stop-target.ts";
+import type { WantedVolume } from "../successor/events.ts";
+import { isGrowing, sumGrowth } from "./volume-growth.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -280,26 +281,16 @@ export function readerRefusal(world: World, doomed: readonly Volume[]): Rejectio
   return null;
 }
 
-/** What the instance's new and growing volumes add to the node's storage, or to the tenant's quota. A reader adds nothing. */
-export function volumeDemand(world: World, { workload, slot, spec }: Claimant, of: "node" | "tenant"): Room {
-  let room = noReservation;
-  for (const entry of spec.template.volumes) {
-    if (isReader(entry)) continue;
-    const row = world.get(volumes, volumeIdOf(workload, slot, entry))?.row;
-    const addedBytes = Math.max(0, entry.sizeBytes - (row?.sizeBytes ?? 0));
-    if (of === "node") {
-      // A standalone volume without a node counts for its tenant already, but is new to any node.
-      const bytes = row?.node === unbound ? entry.sizeBytes : addedBytes;
-      // `roomFor` charges the node's disk or a storage pool, and nothing for shared storage.
-      room = plus(room, roomFor(asMigrated(entry, row), bytes));
-    } else {
-      // A replica counts against the tenant's quota too.
-      const copies = row?.replica ? 2 : 1;
-      room = plus(room, { diskBytes: addedBytes * copies });
-    }
-  }
-  return room;
-}
+/** The volumes that the instance's placement creates or enlarges. A reader does neither. */
+export const listGrowingVolumes = (world: World, { workload, slot, spec }: Claimant): readonly WantedVolume[] =>
+  spec.template.volumes
+    .filter((entry) => !isReader(entry))
+    .map((entry) => ({ id: volumeIdOf(workload, slot, entry), sizeBytes: entry.sizeBytes, storage: storageOf(entry) }))
+    .filter((volume) => isGrowing(world, volume));
+
+/** What the instance's new and growing volumes add to the node's storage, or to the tenant's quota. */
+export const volumeDemand = (world: World, claimant: Claimant, of: "node" | "tenant"): Room =>
+  sumGrowth(world, listGrowingVolumes(world, claimant), of);
 
 /** The volumes that the instance would write to. */
 export const claimedIds = ({ workload, slot, spec }: Claimant): readonly string[] =>

@@ -1,24 +1,57 @@
-/** The room that a successor holds for its instance's new and growing volumes. Without it, two instances could stop for the same room. */
+/**
+ * The room that new and growing volumes take, and the part of it that successors hold. Without that hold, two instances could stop for the
+ * same room. A successor names sizes, and the growth follows from the volumes' rows: a volume that another user has grown takes no more.
+ */
 import type { World } from "../../kernel/world.ts";
-import type { WorkloadSpec } from "../spec/spec.ts";
-import type { VolumeUse } from "../spec/storage.ts";
-import type { SuccessorRow } from "../successor/state.ts";
-import { workloads } from "../workload/state.ts";
-import { volumeDemand, type Claimant } from "./volume-claims.ts";
+import { asMigrated, unbound, volumes } from "../../storage/volume/state.ts";
+import { noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
+import { roomFor } from "../spec/storage.ts";
+import type { WantedVolume } from "../successor/events.ts";
+import { successors, type Successor } from "../successor/state.ts";
 
-/** Undefined if nothing grows. A volume with several users is left out, because each of them would hold its growth again. */
-export function computeVolumeGrowth(world: World, claimant: Claimant): SuccessorRow["volumeGrowth"] {
-  const { spec } = claimant;
-  const volumes = spec.template.volumes.filter((entry) => !hasSeveralUsers(world, spec, entry));
-  const soleUser = { ...claimant, spec: { ...spec, template: { ...spec.template, volumes } } };
-  const { diskBytes: nodeBytes, pooled: pools } = volumeDemand(world, soleUser, "node");
-  const tenantBytes = volumeDemand(world, soleUser, "tenant").diskBytes;
-  const amounts = [nodeBytes, tenantBytes, ...Object.values(pools ?? {})];
-  if (amounts.every((bytes) => bytes === 0)) return undefined;
-  return { nodeBytes, ...(pools && { pools }), tenantBytes };
+export function isGrowing(world: World, { id, sizeBytes }: WantedVolume): boolean {
+  const row = world.get(volumes, id)?.row;
+  return row === undefined || row.node === unbound || row.sizeBytes < sizeBytes;
 }
 
-function hasSeveralUsers(world: World, { replicas }: WorkloadSpec, { ofApplication }: VolumeUse): boolean {
-  if (ofApplication?.id === undefined) return false;
-  return replicas > 1 || world.countBy(workloads, "applicationVolume", ofApplication.id) > 1;
+/** What these volumes add to a node's storage, or to their tenant's account. */
+export const sumGrowth = (world: World, wanted: readonly WantedVolume[], index: "node" | "tenant"): Reservation =>
+  wanted.reduce((sum, volume) => plus(sum, computeGrowth(world, volume, index)), noReservation);
+
+function computeGrowth(world: World, { id, sizeBytes, storage }: WantedVolume, index: "node" | "tenant"): Room {
+  const row = world.get(volumes, id)?.row;
+  const addedBytes = Math.max(0, sizeBytes - (row?.sizeBytes ?? 0));
+  if (index === "tenant") {
+    // A replica counts against the tenant's quota too.
+    const copies = row?.replica ? 2 : 1;
+    return { diskBytes: addedBytes * copies };
+  }
+  // A standalone volume without a node counts for its tenant already, but is new to any node.
+  const bytes = row?.node === unbound ? sizeBytes : addedBytes;
+  // `roomFor` charges the node's disk or a storage pool, and nothing for shared storage.
+  return roomFor(asMigrated(storage, row), bytes);
+}
+
+/** For each volume's id, the largest size that one of these successors wants. Several users of a volume hold its growth once. */
+export function collectHeldVolumes(holders: readonly Successor[]): Map<string, WantedVolume> {
+  const largest = new Map<string, WantedVolume>();
+  for (const volume of holders.flatMap(({ row }) => row.growingVolumes ?? [])) {
+    if (volume.sizeBytes > (largest.get(volume.id)?.sizeBytes ?? 0)) largest.set(volume.id, volume);
+  }
+  return largest;
+}
+
+export function isGrowthHeld(world: World, { id, sizeBytes }: WantedVolume): boolean {
+  const held = collectHeldVolumes(world.by(successors, "volume", id)).get(id);
+  return held !== undefined && held.sizeBytes >= sizeBytes;
+}
+
+/** The part of these volumes' growth that successors hold already of this node or tenant. */
+export function sumHeldGrowth(world: World, wanted: readonly WantedVolume[], index: "node" | "tenant", key: string): Reservation {
+  const heldParts = wanted.flatMap((volume) => {
+    const holders = world.by(successors, "volume", volume.id).filter(({ row }) => row[index] === key);
+    const held = collectHeldVolumes(holders).get(volume.id);
+    return held === undefined ? [] : { ...held, sizeBytes: Math.min(held.sizeBytes, volume.sizeBytes) };
+  });
+  return sumGrowth(world, heldParts, index);
 }

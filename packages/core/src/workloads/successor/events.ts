@@ -4,7 +4,7 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, NodeName, text } from "../../kernel/fields.ts";
 import { madeFields } from "../placement/events.ts";
-import { ContainerImage, Digest, Name } from "../spec/spec.ts";
+import { ContainerImage, Digest, Name, VolumeStorage } from "../spec/spec.ts";
 
 const first = { v: 1, level: 7 } as const;
 const optional = Schema.optionalKey;
@@ -18,12 +18,9 @@ const Inputs = Schema.Struct({
   needs: optional(Schema.Array(Schema.String)),
 });
 
-/** What new and growing volumes will add to the node's disk, to its storage pools, and to the tenant's account. */
-const VolumeGrowth = Schema.Struct({
-  nodeBytes: Index,
-  pools: optional(Schema.Record(Schema.String, Index)),
-  tenantBytes: Index,
-});
+/** A volume as an instance wants it. It may not exist yet, or be smaller. */
+const WantedVolume = Schema.Struct({ id: text(200), sizeBytes: Index, storage: VolumeStorage });
+export type WantedVolume = typeof WantedVolume.Type;
 
 /** Why the node cannot load the inputs, or null when it has them. */
 export const LoadFault = Schema.NullOr(text(500));
@@ -38,7 +35,8 @@ export const SuccessorChosen = defineEvent({
     incarnation: Index,
     revision: Index,
     reservation: madeFields.reservation,
-    volumeGrowth: optional(VolumeGrowth),
+    /** The volumes that the next placement creates or enlarges. Their room is held too. */
+    growingVolumes: optional(Schema.Array(WantedVolume)),
     ports: madeFields.ports,
     tenant: optional(Name),
     /** Left out if there is nothing to load, or the node's agent is too old to load it. */

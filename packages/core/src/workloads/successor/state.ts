@@ -12,13 +12,14 @@ export interface SuccessorRow extends Omit<typeof SuccessorChosen.Type, "type" |
 }
 export type Successor = Stored<SuccessorRow>;
 
-export const successors: Table<SuccessorRow, "workload" | "node" | "tenant" | "port"> = {
+export const successors: Table<SuccessorRow, "workload" | "node" | "tenant" | "port" | "volume"> = {
   name: "successor",
   indexes: {
     workload: (row) => [workloadOf(row.replaces)],
     node: (row) => [row.node],
     tenant: (row) => (row.tenant === undefined ? [] : [row.tenant]),
     port: ({ node, ports = [] }) => ports.map((port) => `${node}:${port}`),
+    volume: ({ growingVolumes = [] }) => growingVolumes.map(({ id }) => id),
   },
 };
 

@@ -79,13 +79,16 @@ it("a new volume keeps its share of the quota of disk", async () => {
 });
 
 it.each([
-  { limit: "disk", quotaGib: 500, volumeGib: 60 },
-  { limit: "disk-quota", quotaGib: 50, volumeGib: 40 },
-])("an instance runs on if its $limit holds only its sibling's larger volume", async ({ limit, quotaGib, volumeGib }) => {
+  { limit: "disk", driver: "folder", quotaGib: 500, volumeGib: 60 },
+  { limit: "disk-quota", driver: "folder", quotaGib: 50, volumeGib: 40 },
+  { limit: "storage-pool", driver: "zfs", quotaGib: 500, volumeGib: 30 },
+] as const)("an instance runs on if its $limit holds only its sibling's larger volume", async ({ limit, driver, quotaGib, volumeGib }) => {
   const market = makeMarket();
+  const node = market.box("a1");
+  node.offer = { ...node.offer, storagePools: { zfs: { name: "tank", capacity: 50 * GiB } } };
   await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: quotaGib * GiB }, vlan: null } });
   for (const gib of [10, volumeGib]) {
-    const volumes = [{ ...volume.volumes[0], sizeBytes: gib * GiB }];
+    const volumes = [{ ...volume.volumes[0], driver, sizeBytes: gib * GiB }];
     await market.run("api", { tenant: "shop", replicas: 2 }, { ...image, volumes });
   }
   // The second instance's auction is repeated meanwhile, and must find the room taken each time.

@@ -14,7 +14,6 @@ import {
   allSuccessors,
   hasQuotaFor,
   idsOf,
-  isWithinQuota,
   mayOverlap,
   memoryOf,
   countOutages,
@@ -81,12 +80,14 @@ export class LogRules {
     }
   }
 
-  #chosen({ replaces, node, reservation }: SuccessorRow): void {
+  #chosen({ replaces, node, revision, reservation }: SuccessorRow): void {
     const replaced = this.#placement(replaces);
     // An update keeps the room of the placement that it replaces, on that node, whatever the quota is by now.
     const keepsRoom = replaced.node === node && reservation.memoryBytes <= replaced.reservation.memoryBytes;
     const hasQuota = hasQuotaFor(this.#scene.rows, this.#specOf(replaced.workload), replaced);
-    hold(keepsRoom || hasQuota, "no auction exceeds a quota", () => `the successor of ${replaces}`);
+    // A node that cannot load the update passes its share on to the next one.
+    const inheritsShare = this.#earlierSuccessors.some((earlier) => earlier.replaces === replaces && earlier.revision === revision);
+    hold(keepsRoom || inheritsShare || hasQuota, "no auction exceeds a quota", () => `the successor of ${replaces}`);
   }
 
   #made({ id, workload, slot, node, run, reservation }: Placed): void {
@@ -100,7 +101,7 @@ export class LogRules {
     // The quota was checked when the successor was chosen, and may have been lowered since.
     const successor = this.#earlierSuccessors.find(({ replaces }) => replaces.startsWith(`${workload}.${slot}.`));
     const keepsRoom = successor !== undefined && reservation.memoryBytes <= successor.reservation.memoryBytes;
-    hold(keepsRoom || isWithinQuota(rows, spec, 0), "no auction exceeds a quota", () => id);
+    hold(keepsRoom || hasQuotaFor(rows, spec, this.#placement(id)), "no auction exceeds a quota", () => id);
     const all = placed(rows, { workload, slot, ...(mayOverlap(spec) ? wanted : { ended: null }) });
     // An instance of a service may have its old and its new placement at once, unless it is a singleton or has volumes.
     const most = mayOverlap(spec) && spec.type === "service" ? 2 : 1;

@@ -78,12 +78,3 @@ export function hasQuotaFor(rows: World, { tenant, template }: WorkloadSpec, lea
   return staying.length < instances && memoryOf(staying) + heldMemory + template.resources.memoryBytes <= memoryBytes;
 }
 
-/** Whether the tenant stays within its quota with `more` further instances of the spec, beside what successors hold. */
-export function isWithinQuota(rows: World, { tenant, template }: WorkloadSpec, more: number): boolean {
-  if (tenant === undefined) return true;
-  const { memoryBytes = Infinity, instances = Infinity } = rows.get(tenants, tenant)?.row.quota ?? {};
-  const held = placed(rows, { tenant, ...wanted });
-  const holds = allSuccessors(rows).filter((row) => row.tenant === tenant);
-  const heldMemory = holds.reduce((sum, row) => sum + heldMemoryOf(row, held), 0);
-  return held.length + more <= instances && memoryOf(held) + heldMemory + more * template.resources.memoryBytes <= memoryBytes;
-}
