@@ -7,11 +7,11 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { canMakeLan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
-import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { buildImage, canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { hasContainerd } from "../csi/testing/kubelet-guest.ts";
 import { hasKubernetes } from "../testing/kube-cluster.ts";
-import { hasCloudInit } from "./testing/node-disk.ts";
+import { buildKubeadmDisk, hasCloudInit } from "./testing/node-disk.ts";
 
 const controllers = process.env["AETHER_TEST_CLUSTER_API"] ?? "";
 const hasTools = canRunGuests && canMakeLan && hasKubernetes && hasContainerd && hasCloudInit;
@@ -20,6 +20,9 @@ describe.skipIf(controllers === "")("a control plane in a machine (AETHER_TEST_C
   it("is made by kubeadm, runs a pod that writes to a disk, and is deleted", async () => {
     // The runner accepts a skip of this suite, so a missing tool must fail it.
     expect(hasTools, "the test needs root, and the programs of npm run test:tools").toBe(true);
+    // Both download packages the first time, which the run cannot do in its namespace. It finds them in the cache.
+    buildImage();
+    buildKubeadmDisk();
     const words = ["--net", process.execPath, join(import.meta.dirname, "testing/run.ts"), controllers];
     const run = spawn("unshare", words, { stdio: ["ignore", "pipe", "inherit"] });
     const ended = once(run, "exit");
