@@ -16,6 +16,7 @@ import { liveUsersOf } from "@aether/core/internal/workloads/placement/volume-us
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Site } from "../delivery/deployments/testing/site.ts";
+import { memory } from "../workloads/scheduler/testing/market.ts";
 import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
 
 const id = "shop._app.uploads";
@@ -174,6 +175,30 @@ describe("an application's volume", () => {
     expect(site.running()).toBe("web ×2, worker ×1");
     expect(site.volume().sizeBytes).toBe(60 * GiB);
     expect(readReservedDisk()).toBe(60 * GiB);
+  });
+
+  it("does not grow into the disk that one user gives up, because that user may stop last", async () => {
+    const site = await deployed(volume() + user("api") + user("web", 'disk = "50GiB"'));
+    await site.deploy(volume().replace("1GiB", "60GiB") + user("api") + user("web"));
+    await site.pass(120_000);
+    expect(site.events("PlacementStopOrdered")).toEqual([]);
+    expect(site.why("web")).toContainEqual(expect.stringContaining("disk:"));
+  });
+
+  it("is added to running singletons, whose successors hold their room on one node", async () => {
+    const keys = 'memory = "2GiB"\nsingleton = true';
+    const withoutMount = (name: string): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\n${keys}\n`;
+    const site = await deployed(withoutMount("web") + withoutMount("worker"));
+    expect(site.nodes()).toHaveLength(2);
+    site.stopsTo = "stopping";
+    await site.deploy(volume() + user("web", keys) + user("worker", keys));
+    await site.pass(10_000);
+    // They take all the room that is not held.
+    await site.run("rival", { replicas: 18 }, memory(1));
+    site.stopsTo = "stopped";
+    await site.pass(120_000);
+    const where = `${site.volume().node} running`;
+    expect([...site.where("web"), ...site.where("worker")]).toEqual([where, where]);
   });
 
   it("stops all users for a drain, and they wait for its node", async () => {

@@ -34,6 +34,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { diskSetOf, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { findHeldSize } from "../../workloads/scheduler/volume-growth.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import {
   estimateLossMs,
@@ -209,7 +210,8 @@ function assignReplica(
   bids: Readonly<Record<string, unknown>>,
 ): Decision {
   const { node: primary, sizeBytes, tenant } = volume.row;
-  const demand = { ...noReservation, diskBytes: sizeBytes };
+  // An update that is about to enlarge the volume has passed the quota already, with one copy.
+  const demand = { ...noReservation, diskBytes: Math.max(sizeBytes, findHeldSize(world, volume.id)) };
   if (tenant !== null) {
     const { reserved, instances } = sumAccount(world, "tenant", tenant);
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });

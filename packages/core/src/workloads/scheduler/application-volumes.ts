@@ -15,6 +15,7 @@ import type { BackupPolicy } from "../spec/backup.ts";
 import { isActive, placements } from "../placement/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { applicationVolumeIds, entryFor, isShared } from "../spec/storage.ts";
+import { successors } from "../successor/state.ts";
 import { workloads } from "../workload/state.ts";
 import { placementPresence } from "./eligibility.ts";
 import { findGroup, volumesOfGroup, type Group } from "./volume-group.ts";
@@ -38,7 +39,17 @@ export function locateGroup(world: World, spec: WorkloadSpec): { readonly node?:
   const group = findGroup(world, application, ids);
   if (group.members.length === 0) return {};
   const [placed] = volumesOfGroup(world, group);
-  return placed === undefined ? { group } : { node: placed.row.node };
+  const node = placed?.row.node ?? findChosenNode(world, group);
+  return node === undefined ? { group } : { node };
+}
+
+/** The node on which a successor holds a new volume of the group. One that cannot load its inputs must be free to try another node. */
+function findChosenNode(world: World, group: Group): string | undefined {
+  for (const id of group.volumes.keys()) {
+    const holder = world.by(successors, "volume", id).find(({ row }) => row.report === null || row.report.fault === null);
+    if (holder !== undefined) return holder.row.node;
+  }
+  return undefined;
 }
 
 /** The group that the volume is in, be it the application's or a member's own. It has no members if there is none. */

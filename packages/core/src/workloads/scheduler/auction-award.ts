@@ -1,5 +1,5 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
-import { plus, type Reservation } from "../bid/protocol.ts";
+import type { Reservation } from "../bid/protocol.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -18,11 +18,12 @@ import type { Batch } from "./batch.ts";
 import type { Bidder } from "./bidders.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Workload } from "./instances.ts";
-import { excessOver } from "./ledger.ts";
+import { excessOver, heldBySuccessor } from "./ledger.ts";
 import type { PendingInstance } from "./pending-instance.ts";
 import { canLoadInputs, listInputs } from "./succession.ts";
 import { claimEvents, exclusiveIds, listGrowingVolumes, reboundOf, type Claimant } from "./volume-claims.ts";
-import { isGrowthHeld, sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
+import type { Group } from "./volume-group.ts";
+import { findHeldSize, hasSeveralUsers, sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
 
 /** The awards to the instances of one workload. */
 export class Awards {
@@ -64,21 +65,21 @@ export class Awards {
   }
 
   /** Lets the winner hold room and ports for an instance whose placement `replaces` runs on, and charges the ledger. */
-  chooseSuccessor(replaces: Placement, claimant: Claimant, { name: node, incarnation }: Bidder): void {
+  chooseSuccessor(replaces: Placement, claimant: Claimant, { name: node, incarnation }: Bidder, group: Group | undefined): void {
     const { world, ledger } = this.#batch;
     const { spec, revision } = this.#workload.row;
     const { tenant } = spec;
     // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
     const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
     const growingVolumes = listGrowingVolumes(world, claimant);
+    const room = { reservation: this.#reservation, ...(growingVolumes.length > 0 && { growingVolumes }) };
     this.#batch.add(
       SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
         replaces: replaces.id,
         node,
         incarnation,
         revision,
-        reservation: this.#reservation,
-        ...(growingVolumes.length > 0 && { growingVolumes }),
+        ...room,
         ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
         ...(tenant !== undefined && { tenant }),
         ...(inputs && { inputs }),
@@ -86,21 +87,25 @@ export class Awards {
     );
     // The two placements never run together, so an account that holds the old one pays only for what the new one needs beyond it.
     const before = replaces.row.reservation;
-    const heldOfNode = this.#roomToHold(growingVolumes, "node", node);
+    const heldOfNode = heldBySuccessor(world, room, "node");
     if (node === replaces.row.node) ledger.grow("node", node, excessOver(before, heldOfNode));
     else ledger.charge("node", node, heldOfNode);
-    if (tenant !== undefined) ledger.grow("tenant", tenant, excessOver(before, this.#roomToHold(growingVolumes, "tenant", tenant)));
+    if (tenant !== undefined) ledger.grow("tenant", tenant, excessOver(before, heldBySuccessor(world, room, "tenant")));
     for (const port of this.#fixedPorts) ledger.takePort(node, port);
-    // Another user of a volume must see a new hold in the rows, or it would need the same room again.
-    const newlyHeld = growingVolumes.filter((volume) => !isGrowthHeld(world, volume));
+    const commonVolumes = growingVolumes.filter(hasSeveralUsers);
+    this.#holdGrowthOnce(commonVolumes, "node", node);
+    if (tenant !== undefined) this.#holdGrowthOnce(commonVolumes, "tenant", tenant);
+    // The other users must see a new hold in the rows, or they would need the same room again, or choose another node for the group.
+    const newlyHeld = growingVolumes.filter(({ id, sizeBytes }) => findHeldSize(world, id) < sizeBytes);
     for (const { id } of newlyHeld) this.#batch.claimed.add(id);
+    for (const id of group?.volumes.keys() ?? []) this.#batch.claimed.add(id);
   }
 
-  /** The room of the next placement, and the growth of its volumes that no other successor holds of this account. */
-  #roomToHold(growingVolumes: readonly WantedVolume[], index: "node" | "tenant", key: string): Reservation {
-    const { world } = this.#batch;
-    const demand = plus(this.#reservation, sumGrowth(world, growingVolumes, index));
-    return plus(demand, sumHeldGrowth(world, growingVolumes, index, key), -1);
+  /** Charges the growth of these volumes, less what other successors hold of it. */
+  #holdGrowthOnce(volumes: readonly WantedVolume[], index: "node" | "tenant", key: string): void {
+    const { world, ledger } = this.#batch;
+    ledger.grow(index, key, sumGrowth(world, volumes, index));
+    ledger.grow(index, key, sumHeldGrowth(world, volumes, index, key), -1);
   }
 
   /** The event leaves out each field that has its default. placement/events.ts explains the fields. */

@@ -32,7 +32,7 @@ export const auctionRules = [
   }),
 ];
 
-/** Auctions one workload's vacancies, the instances that need a node. `cut`: some were placed, and then the batch was full. */
+/** Auctions one workload's vacancies, the instances that need a node. `cut`: some have got one, and then the batch was full. */
 function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "decided" | "undecided" | "cut" {
   const workload = batch.world.get(workloads, lot.workload);
   if (workload?.version !== lot.version) return "undecided";
@@ -44,12 +44,12 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   const tallies = new Tallies();
   const counted = new Set<string | undefined>();
   const hopeless = new Set<string>();
-  const firstAuction = batch.n;
+  let hasWinner = false;
   let asked = 0;
   let awaitsTrial = false;
   const listed = new Set(vacancies);
   for (const pending of withUnlisted(batch.world, workload, instances, vacancies, now)) {
-    if (batch.isFull && batch.n > firstAuction) return "cut";
+    if (batch.isFull && hasWinner) return "cut";
     if (batch.isFull && counted.size > 0) break;
     // An earlier instance has changed the row of a volume that all share. The next batch sees that.
     if (applicationVolumeIds(workload.row.spec.template).some((volume) => batch.claimed.has(volume))) return "undecided";
@@ -66,8 +66,10 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
       pending.keptRelease?.row.revision,
     ].join();
     if (hopeless.has(likeness) && !listed.has(pending)) break;
+    if (hopeless.has(likeness)) continue;
     const ownAuction = auction.forRelease(pending.keptRelease);
-    const failure = hopeless.has(likeness) ? null : ownAuction.place(pending, lot.patient);
+    const failure = ownAuction.place(pending, lot.patient);
+    hasWinner ||= failure === null;
     if (failure === null) continue;
     awaitsTrial ||= failure.awaitsTrial;
     const preemption = ownAuction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));

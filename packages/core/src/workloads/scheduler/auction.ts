@@ -22,7 +22,7 @@ import { isUnheard, Tallies, type Reason } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
 import { workloadMayWaitForTrial } from "../auction/trial-wait.ts";
 import { loadFormula } from "../bid/load.ts";
-import { bidVersion, noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
+import { bidVersion, plus, type Reservation, type Room } from "../bid/protocol.ts";
 import { computeScore, type NoBid } from "../bid/score.ts";
 import type { NicOffer } from "../network/allocate.ts";
 import { specWithDisks } from "../placement/disks.ts";
@@ -46,9 +46,9 @@ import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
 import { findSuccessor } from "./succession.ts";
 import { quotaExcess } from "./tenant-quota.ts";
-import { listGrowingVolumes, volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
+import { listGrowingVolumes, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
 import { roomOfGroup } from "./volume-group.ts";
-import { sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
+import { hasSeveralUsers, isGrowing, sumGrowth, sumHeldGrowth } from "./volume-growth.ts";
 import { findGroupBar, withGroupDetail } from "./group-auction.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. `awaitsTrial` is false once that wait is over. */
@@ -200,7 +200,7 @@ export class WorkloadAuction {
 
     // The choice of a successor places nothing, and leaves no record of its bids.
     if (pending.seeks === "successor" && pending.replaces !== undefined) {
-      this.#awards.chooseSuccessor(pending.replaces, this.#claimantOf(pending), winner);
+      this.#awards.chooseSuccessor(pending.replaces, this.#claimantOf(pending), winner, pending.group);
       return null;
     }
     const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
@@ -363,8 +363,14 @@ export class WorkloadAuction {
 
   /** The instance's reservation, and what its new and growing volumes add to this account. */
   #demandOf(pending: PendingInstance, account: "node" | "tenant"): Reservation {
-    const volumeRoom = volumeDemand(this.#batch.world, this.#claimantOf(pending), account);
-    return volumeRoom === noReservation ? this.#reservation : plus(this.#reservation, volumeRoom);
+    const { world } = this.#batch;
+    const growing = listGrowingVolumes(world, this.#claimantOf(pending));
+    if (growing.length === 0) return this.#reservation;
+    // Another user may enlarge a volume while this instance's old placement runs on, so that placement's disk is not free for the growth.
+    const keepsOldDisk = pending.seeks === "successor" && growing.some(hasSeveralUsers);
+    const oldDiskBytes = keepsOldDisk ? (pending.replaces?.row.reservation.diskBytes ?? 0) : 0;
+    const diskBytes = Math.max(oldDiskBytes, this.#reservation.diskBytes);
+    return plus({ ...this.#reservation, diskBytes }, sumGrowth(world, growing, account));
   }
 
   /** The first instance of a group needs a node on which the others fit too. Their room is reserved when they are placed. */
@@ -385,8 +391,10 @@ export class WorkloadAuction {
   /** Whichever user of a volume is placed first enlarges it, and so takes the room that any of them holds for that. */
   #chargeHeldGrowth(pending: PendingInstance, times: 1 | -1): void {
     const { world, ledger } = this.#batch;
-    const growing = pending.held?.row.growingVolumes ?? listGrowingVolumes(world, this.#claimantOf(pending));
+    const wanted = pending.held?.row.growingVolumes ?? listGrowingVolumes(world, this.#claimantOf(pending));
+    const growing = wanted.filter((volume) => isGrowing(world, volume));
     if (growing.length === 0) return;
+    for (const { id } of growing) this.#batch.effort += world.countBy(successors, "volume", id);
     const node = pending.node ?? ownRoomOf(pending)?.node;
     if (node !== undefined) ledger.grow("node", node, sumHeldGrowth(world, growing, "node", node), times);
     const { tenant } = this.#spec;

@@ -15,7 +15,7 @@ import { routings } from "../../delivery/routing/state.ts";
 import type { Usage } from "./shapes.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
-import { collectHeldVolumes, sumGrowth } from "./volume-growth.ts";
+import { collectHeldVolumes, hasSeveralUsers, sumGrowth } from "./volume-growth.ts";
 
 export interface Account {
   reserved: Reservation;
@@ -44,30 +44,30 @@ export function sumAccount(world: World, index: "node" | "tenant", key: string):
     reserved: [...moving, drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
     instances: world.countBy(placements, index, key),
   };
-  return withSuccessors(world, account, index, key);
-}
-
-/** Each successor holds the room of its next placement, and the growth of those of its volumes that no earlier one has counted. */
-function withSuccessors(world: World, account: Account, index: "node" | "tenant", key: string): Account {
   const holders = world.by(successors, index, key);
-  const uncounted = collectHeldVolumes(holders);
-  let sum = account;
-  for (const { row } of holders) {
-    const growing = (row.growingVolumes ?? []).flatMap(({ id }) => uncounted.get(id) ?? []);
-    for (const { id } of growing) uncounted.delete(id);
-    const held = plus(row.reservation, sumGrowth(world, growing, index));
-    sum = withHeldRoom(world, sum, index, row, held);
-  }
-  return sum;
+  const { reserved, instances } = holders.reduce((sum, { row }) => withSuccessor(world, sum, index, row), account);
+  const commonVolumes = [...collectHeldVolumes(holders).values()].filter(hasSeveralUsers);
+  return { reserved: plus(reserved, sumGrowth(world, commonVolumes, index)), instances };
 }
 
 /** While the placement that it replaces is still in the account, a successor adds only what it needs beyond that. */
-function withHeldRoom(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow, held: Reservation): Account {
+function withSuccessor(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow): Account {
+  const held = heldBySuccessor(world, successor, index);
   const replaced = world.get(placements, successor.replaces)?.row;
   if (replaced === undefined) return charged(account, held);
   const isInAccount = index === "tenant" ? isActive(replaced) : replaced.ended === null && replaced.node === successor.node;
   if (!isInAccount) return charged(account, held);
   return { ...account, reserved: plus(account.reserved, excessOver(replaced.reservation, held)) };
+}
+
+/** What a successor holds alone: the room of the next placement, and the growth of the volumes that no other instance has. */
+export function heldBySuccessor(
+  world: World,
+  { reservation, growingVolumes = [] }: Pick<SuccessorRow, "reservation" | "growingVolumes">,
+  index: "node" | "tenant",
+): Reservation {
+  const ownVolumes = growingVolumes.filter((volume) => !hasSeveralUsers(volume));
+  return plus(reservation, sumGrowth(world, ownVolumes, index));
 }
 
 /** `held` is a placement's reservation, which has nothing in storage pools. */

@@ -285,7 +285,12 @@ export function readerRefusal(world: World, doomed: readonly Volume[]): Rejectio
 export const listGrowingVolumes = (world: World, { workload, slot, spec }: Claimant): readonly WantedVolume[] =>
   spec.template.volumes
     .filter((entry) => !isReader(entry))
-    .map((entry) => ({ id: volumeIdOf(workload, slot, entry), sizeBytes: entry.sizeBytes, storage: storageOf(entry) }))
+    .map((entry): WantedVolume => ({
+      id: volumeIdOf(workload, slot, entry),
+      sizeBytes: entry.sizeBytes,
+      storage: storageOf(entry),
+      ...(entry.ofApplication && { hasSeveralUsers: true }),
+    }))
     .filter((volume) => isGrowing(world, volume));
 
 /** What the instance's new and growing volumes add to the node's storage, or to the tenant's quota. */

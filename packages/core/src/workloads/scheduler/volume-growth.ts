@@ -9,6 +9,8 @@ import { roomFor } from "../spec/storage.ts";
 import type { WantedVolume } from "../successor/events.ts";
 import { successors, type Successor } from "../successor/state.ts";
 
+export const hasSeveralUsers = (volume: WantedVolume): boolean => volume.hasSeveralUsers === true;
+
 export function isGrowing(world: World, { id, sizeBytes }: WantedVolume): boolean {
   const row = world.get(volumes, id)?.row;
   return row === undefined || row.node === unbound || row.sizeBytes < sizeBytes;
@@ -41,10 +43,9 @@ export function collectHeldVolumes(holders: readonly Successor[]): Map<string, W
   return largest;
 }
 
-export function isGrowthHeld(world: World, { id, sizeBytes }: WantedVolume): boolean {
-  const held = collectHeldVolumes(world.by(successors, "volume", id)).get(id);
-  return held !== undefined && held.sizeBytes >= sizeBytes;
-}
+/** The size that successors hold for the volume, or 0. */
+export const findHeldSize = (world: World, id: string): number =>
+  collectHeldVolumes(world.by(successors, "volume", id)).get(id)?.sizeBytes ?? 0;
 
 /** The part of these volumes' growth that successors hold already of this node or tenant. */
 export function sumHeldGrowth(world: World, wanted: readonly WantedVolume[], index: "node" | "tenant", key: string): Reservation {

@@ -19,7 +19,13 @@ const Inputs = Schema.Struct({
 });
 
 /** A volume as an instance wants it. It may not exist yet, or be smaller. */
-const WantedVolume = Schema.Struct({ id: text(200), sizeBytes: Index, storage: VolumeStorage });
+const WantedVolume = Schema.Struct({
+  id: text(200),
+  sizeBytes: Index,
+  storage: VolumeStorage,
+  /** It is an application's, so another instance may create or enlarge it first. */
+  hasSeveralUsers: optional(Schema.Literal(true)),
+});
 export type WantedVolume = typeof WantedVolume.Type;
 
 /** Why the node cannot load the inputs, or null when it has them. */

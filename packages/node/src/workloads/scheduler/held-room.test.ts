@@ -1,5 +1,6 @@
 /** What a successor holds is still there when its instance has stopped: its share of a quota, and the room for larger volumes. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { batchBytesMax } from "@aether/core/internal/workloads/scheduler/batch";
 import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -82,22 +83,25 @@ it.each([
   { limit: "disk", driver: "folder", quotaGib: 500, volumeGib: 60 },
   { limit: "disk-quota", driver: "folder", quotaGib: 50, volumeGib: 40 },
   { limit: "storage-pool", driver: "zfs", quotaGib: 500, volumeGib: 30 },
-] as const)("an instance runs on if its $limit holds only its sibling's larger volume", async ({ limit, driver, quotaGib, volumeGib }) => {
-  const market = makeMarket();
-  const node = market.box("a1");
-  node.offer = { ...node.offer, storagePools: { zfs: { name: "tank", capacity: 50 * GiB } } };
-  await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: quotaGib * GiB }, vlan: null } });
-  for (const gib of [10, volumeGib]) {
-    const volumes = [{ ...volume.volumes[0], driver, sizeBytes: gib * GiB }];
-    await market.run("api", { tenant: "shop", replicas: 2 }, { ...image, volumes });
-  }
-  // The second instance's auction is repeated meanwhile, and must find the room taken each time.
-  await market.pass(60_000);
-  await finishLoads(market);
-  await market.pass(60_000);
-  expect(listReadyRevisions(market)).toEqual([2, 1]);
-  expect(market.why("api")).toEqual([expect.stringContaining(`${limit}:`)]);
-});
+] as const)(
+  "an instance runs on if its $limit holds only its sibling's larger volume",
+  async ({ limit, driver, quotaGib, volumeGib }) => {
+    const market = makeMarket();
+    const node = market.box("a1");
+    node.offer = { ...node.offer, storagePools: { zfs: { name: "tank", capacity: 50 * GiB } } };
+    await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: quotaGib * GiB }, vlan: null } });
+    for (const gib of [10, volumeGib]) {
+      const volumes = [{ ...volume.volumes[0], driver, sizeBytes: gib * GiB }];
+      await market.run("api", { tenant: "shop", replicas: 2 }, { ...image, volumes });
+    }
+    // The second instance's auction is repeated meanwhile, and must find the room taken each time.
+    await market.pass(60_000);
+    await finishLoads(market);
+    await market.pass(60_000);
+    expect(listReadyRevisions(market)).toEqual([2, 1]);
+    expect(market.why("api")).toEqual([expect.stringContaining(`${limit}:`)]);
+  },
+);
 
 it("a successor that cannot load its update leaves its share of the quota to the next one", async () => {
   const market = await beginUpdate(1, 1, volume);
@@ -114,4 +118,35 @@ it("a volume's growth takes the disk that the old placement gives up", async () 
   await market.run("api", {}, { ...image, resources: { cpuMillis: 100, memoryBytes: GiB, diskBytes: 50 * GiB } });
   await market.run("api", {}, { ...image, volumes: [{ ...volume.volumes[0], sizeBytes: 60 * GiB }] });
   expect(sumAccount(market.world, "node", "a1").reserved.diskBytes).toBe(60 * GiB);
+});
+
+it("a new replica counts against the quota with the size that its volume is about to get", async () => {
+  const market = makeMarket();
+  await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: 30 * GiB }, vlan: null } });
+  const replication = { everyMs: 60_000, maxPauseMs: 5_000 };
+  for (const gib of [10, 20]) {
+    const volumes = [{ ...volume.volumes[0], sizeBytes: gib * GiB, replication }];
+    await market.run("api", { tenant: "shop" }, { ...image, singleton: true, volumes });
+  }
+  market.join("a2");
+  await market.pass(120_000);
+  await finishLoads(market);
+  expect(listReadyRevisions(market)).toEqual([2]);
+  expect(sumAccount(market.world, "tenant", "shop").reserved.diskBytes).toBe(20 * GiB);
+});
+
+it("the successors of many instances are chosen in several entries, each of which fits into the log", async () => {
+  const market = makeMarket();
+  for (const node of ["a2", "a3", "a4", "a5", "a6", "a7", "a8"]) {
+    market.join(node);
+    market.reportAgent(node, { level: 7 });
+  }
+  const replicas = 1_600;
+  for (const cpuMillis of [10, 20]) {
+    await market.run("api", { replicas }, { ...image, resources: { cpuMillis, memoryBytes: GiB / 32, diskBytes: 0 } });
+    await market.pass(10_000);
+  }
+  expect(market.events("SuccessorChosen")).toHaveLength(replicas);
+  const entryBytes = market.entries.map((events) => JSON.stringify(events).length);
+  expect(Math.max(...entryBytes)).toBeLessThan(batchBytesMax);
 });

@@ -86,7 +86,9 @@ export class LogRules {
     const keepsRoom = replaced.node === node && reservation.memoryBytes <= replaced.reservation.memoryBytes;
     const hasQuota = hasQuotaFor(this.#scene.rows, this.#specOf(replaced.workload), replaced);
     // A node that cannot load the update passes its share on to the next one.
-    const inheritsShare = this.#earlierSuccessors.some((earlier) => earlier.replaces === replaces && earlier.revision === revision);
+    const inheritsShare = this.#earlierSuccessors.some(
+      (earlier) => earlier.replaces === replaces && earlier.revision === revision,
+    );
     hold(keepsRoom || inheritsShare || hasQuota, "no auction exceeds a quota", () => `the successor of ${replaces}`);
   }
 

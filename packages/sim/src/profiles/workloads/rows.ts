@@ -77,4 +77,3 @@ export function hasQuotaFor(rows: World, { tenant, template }: WorkloadSpec, lea
   const heldMemory = holds.reduce((sum, row) => sum + heldMemoryOf(row, staying), 0);
   return staying.length < instances && memoryOf(staying) + heldMemory + template.resources.memoryBytes <= memoryBytes;
 }
-

@@ -9,7 +9,7 @@ export const samples = [
     incarnation: 7,
     revision: 2,
     reservation: { cpuMillis: 500, memoryBytes: 2 ** 28, diskBytes: 0, balloonBytes: 0, units: 1 },
-    growingVolumes: [{ id: "db.0.data", sizeBytes: 2 ** 33, storage: { driver: "zfs" } }],
+    growingVolumes: [{ id: "shop._app.data", sizeBytes: 2 ** 33, storage: { driver: "zfs" }, hasSeveralUsers: true }],
     ports: ["5432/tcp"],
     tenant: "shop",
     inputs: {
