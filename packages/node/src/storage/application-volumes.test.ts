@@ -14,6 +14,7 @@ import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { liveUsersOf } from "@aether/core/internal/workloads/placement/volume-users";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { Site } from "../delivery/deployments/testing/site.ts";
 import { memory } from "../workloads/scheduler/testing/market.ts";
@@ -185,22 +186,6 @@ describe("an application's volume", () => {
     expect(site.why("web")).toContainEqual(expect.stringContaining("disk:"));
   });
 
-  it("is added to running singletons, whose successors hold their room on one node", async () => {
-    const keys = 'memory = "2GiB"\nsingleton = true';
-    const withoutMount = (name: string): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\n${keys}\n`;
-    const site = await deployed(withoutMount("web") + withoutMount("worker"));
-    expect(site.nodes()).toHaveLength(2);
-    site.stopsTo = "stopping";
-    await site.deploy(volume() + user("web", keys) + user("worker", keys));
-    await site.pass(10_000);
-    // They take all the room that is not held.
-    await site.run("rival", { replicas: 18 }, memory(1));
-    site.stopsTo = "stopped";
-    await site.pass(120_000);
-    const where = `${site.volume().node} running`;
-    expect([...site.where("web"), ...site.where("worker")]).toEqual([where, where]);
-  });
-
   it("stops all users for a drain, and they wait for its node", async () => {
     const site = await deployed();
     await site.order("DrainAgent", site.volume().node);
@@ -224,6 +209,44 @@ describe("an application's volume", () => {
     }
     expect(planMove(site.world, { volume: id, to: "a3" })).toMatchObject({ message: expect.stringContaining("cannot take") });
     expect(planMove(site.world, { volume: id, storage: { driver: "drbd" } })).toHaveProperty("rejected");
+  });
+});
+
+describe("a volume that is added to running singletons", () => {
+  const singleton = (name: string, more = ""): string =>
+    `[[services]]\nname = "${name}"\nimage = "${image}"\nmemory = "2GiB"\nsingleton = true\n${more}\n`;
+  const mount = 'volumes = [{ name = "uploads", path = "/data" }]';
+  const image = `registry.example/shop@sha256:${"1".repeat(64)}`;
+
+  const listChosenNodes = (site: Shop): readonly string[] => Array.from(site.world.all(successors), ({ row }) => row.node);
+
+  async function beginUpdate(): Promise<Shop> {
+    const site = await deployed(singleton("web") + singleton("worker"));
+    expect(site.nodes()).toHaveLength(2);
+    await site.deploy(volume() + singleton("web", mount) + singleton("worker", mount));
+    return site;
+  }
+
+  async function endLoads(site: Shop, fault: string | null): Promise<void> {
+    for (const { id: instance, row } of Array.from(site.world.all(successors)))
+      site.receipt(row.node, "ReportSuccessor", instance, { index: row.chosen.index, fault });
+    await site.pass(150_000);
+  }
+
+  it("is made on the one node on which their successors hold room", async () => {
+    const site = await beginUpdate();
+    const [node] = listChosenNodes(site);
+    // They take all the room that is not held.
+    await site.run("rival", { replicas: 18 }, memory(1));
+    await endLoads(site, null);
+    expect([...site.where("web"), ...site.where("worker")]).toEqual([`${node} running`, `${node} running`]);
+  });
+
+  it("takes all successors to another node if the first cannot load the update", async () => {
+    const site = await beginUpdate();
+    const other = listChosenNodes(site).includes("a1") ? "a2" : "a1";
+    await endLoads(site, "no space left on device");
+    expect(listChosenNodes(site)).toEqual([other, other]);
   });
 });
 

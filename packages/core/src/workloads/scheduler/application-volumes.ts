@@ -12,10 +12,10 @@ import { openMoveOf } from "../../storage/migration/state.ts";
 import { VolumeMountsChanged, VolumeMoved, VolumeNamed } from "../../storage/volume/events.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { BackupPolicy } from "../spec/backup.ts";
-import { isActive, placements } from "../placement/state.ts";
+import { isActive, placements, workloadOf } from "../placement/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { applicationVolumeIds, entryFor, isShared } from "../spec/storage.ts";
-import { successors } from "../successor/state.ts";
+import { successors, type SuccessorRow } from "../successor/state.ts";
 import { workloads } from "../workload/state.ts";
 import { placementPresence } from "./eligibility.ts";
 import { findGroup, volumesOfGroup, type Group } from "./volume-group.ts";
@@ -43,13 +43,19 @@ export function locateGroup(world: World, spec: WorkloadSpec): { readonly node?:
   return node === undefined ? { group } : { node };
 }
 
-/** The node on which a successor holds a new volume of the group. One that cannot load its inputs must be free to try another node. */
+/** The node on which a successor holds a new volume of the group. */
 function findChosenNode(world: World, group: Group): string | undefined {
   for (const id of group.volumes.keys()) {
-    const holder = world.by(successors, "volume", id).find(({ row }) => row.report === null || row.report.fault === null);
+    const holder = world.by(successors, "volume", id).find(({ row }) => bindsGroup(world, row));
     if (holder !== undefined) return holder.row.node;
   }
   return undefined;
+}
+
+/** A successor that cannot load its inputs must be free to try another node. One of an earlier revision is about to be released. */
+function bindsGroup(world: World, { report, replaces, revision }: SuccessorRow): boolean {
+  const isFaulty = report !== null && report.fault !== null;
+  return !isFaulty && world.get(workloads, workloadOf(replaces))?.row.revision === revision;
 }
 
 /** The group that the volume is in, be it the application's or a member's own. It has no members if there is none. */

@@ -147,8 +147,10 @@ function asIfStopped(instance: Instance, current: Placement, now: number): Insta
 function describeFault({ id, row }: Successor, found: PendingInstance | Obstacle | null, now: number): Succession {
   const detail = `${id} runs on, because ${row.node} cannot load revision ${row.revision}: ${row.report?.fault}`;
   const obstacle = { reason: "load", detail };
-  const canRunElsewhere = found !== null && "slot" in found && found.node === undefined;
+  const canRunElsewhere = found !== null && "slot" in found && found.node !== row.node;
   if (!canRunElsewhere) return { is: "faulty", obstacle };
+  // Its group has chosen another node meanwhile, so this one is of no use even if it recovers.
+  if (found.node !== undefined) return { is: "faulty", obstacle, pending: found };
   const until = row.chosen.at + faultyNodeMs;
   if (now < until) return { is: "faulty", obstacle: { ...obstacle, until } };
   return { is: "faulty", obstacle, pending: { ...found, avoid: [...found.avoid, row.node] } };

@@ -5,7 +5,7 @@
  * A claim is looked at three times:
  * 1. When a spec is declared, `volumesRefusal` refuses what could never work.
  * 2. Before an instance is auctioned, `claimObstacle` says what it has to wait for.
- * 3. In the auction, `volumeDemand` gives the room that the volumes need, and `claimEvents` the events that go with the placement.
+ * 3. In the auction, `listGrowingVolumes` gives the volumes that need room, and `claimEvents` the events that go with the placement.
  *
  * An *entry* is one item of a template's `volumes`. Its volume's id is FROM.SLOT.NAME, where FROM is the workload's name unless the entry
  * has `from`. An entry with `from` and `readOnly` is a *reader* of another workload's volume; with `from` alone it adopts that volume as its
