@@ -53,7 +53,7 @@ function tryProject(name: string, files: readonly string[]): Outcome {
 
 const [folder, ...chosen] = process.argv.slice(2);
 if (folder === undefined) throw new Error("name a folder that has one folder for each Compose project");
-if (!hasOracle) throw new Error("docker-compose is not installed: see .ci/tools/table.ts");
+if (!hasOracle) throw new Error("docker-compose is not installed: see scripts/tools/table.ts");
 const outcomes = [...listProjects(folder)]
   .filter(([name]) => chosen.length === 0 || chosen.includes(name))
   .map(([name, files]) =>

@@ -1,5 +1,5 @@
 /** The part `network`. The method is in docs/evidence/benchmarks/network.md. */
-import { isOnPath } from "../../.ci/tools/environment.ts";
+import { isOnPath } from "../../scripts/tools/environment.ts";
 import { step } from "../agents/meters.ts";
 import { report, type Stage } from "../stage.ts";
 import type { NetworkData, Rates, RuntimeName, Start, StartTimes } from "./figures.ts";

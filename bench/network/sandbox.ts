@@ -11,7 +11,7 @@ import { waitUntil } from "@aether/node/internal/agent/delivery/ingress/proxy-fo
 import { killAll, removeCgroup } from "@aether/node/internal/agent/workloads/runtime/cgroups";
 import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
-import { toolsFolder } from "../../.ci/tools/environment.ts";
+import { toolsFolder } from "../../scripts/tools/environment.ts";
 
 const timeoutMs = 170_000;
 const unpacked = ["aether-podman", "aether-docker", "aether-netavark"].map((name) => join(toolsFolder, name));

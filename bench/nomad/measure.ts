@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { isOnPath } from "../../.ci/tools/environment.ts";
+import { isOnPath } from "../../scripts/tools/environment.ts";
 import { step } from "../agents/meters.ts";
 import type { Stage } from "../stage.ts";
 import { output } from "./side.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { findMissingTool, makeImage } from "../../../.ci/package/image.ts";
+import { findMissingTool, makeImage } from "../../../packaging/image.ts";
 
 interface Descriptor {
   readonly digest: string;

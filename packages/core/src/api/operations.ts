@@ -1,4 +1,4 @@
-/** The client's operations, typed by the schemas of the routes. The installed package has the same written out: .ci/package/client-types.ts. */
+/** The client's operations, typed by the schemas of the routes. The installed package has the same written out: packaging/client-types.ts. */
 import type * as Schema from "effect/Schema";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { Fields, Route } from "../kernel/route.ts";

@@ -1,4 +1,4 @@
-/** What .ci/packed-parts.ts compresses into aetherd.js, where no type check sees it. */
+/** What scripts/build/packed-parts.ts compresses into aetherd.js, where no type check sees it. */
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -45,7 +45,7 @@ export class Daemons implements ChaosCluster {
 
   /** Prepares a cluster; nothing runs until form(). Throws when the daemon's bundle is not there. */
   static async prepare(size: number, seed: number): Promise<Daemons> {
-    if (!existsSync(builtDaemon)) throw new Error(`${builtDaemon} is not there: run "node .ci/build.ts" first`);
+    if (!existsSync(builtDaemon)) throw new Error(`${builtDaemon} is not there: run "node scripts/build/build.ts" first`);
     const net = new LinkNet(makeStream(seed, "links"));
     const harness = await makeClusterHarness({
       size,

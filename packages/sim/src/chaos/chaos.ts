@@ -142,7 +142,7 @@ async function runRounds(o: Options): Promise<readonly RoundReport[]> {
 
 async function main(options: Options): Promise<number> {
   const root = join(import.meta.dirname, "../../../..");
-  execFileSync(process.execPath, [".ci/build.ts"], { cwd: root, stdio: "ignore", timeout: buildMs });
+  execFileSync(process.execPath, ["scripts/build/build.ts"], { cwd: root, stdio: "ignore", timeout: buildMs });
   // The checkout may have moved on when the rounds are over; what they run is built now.
   const commit = readCommit(root);
   const command = `npm run chaos -- ${process.argv.slice(2).join(" ")}`;

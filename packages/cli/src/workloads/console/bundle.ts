@@ -1,4 +1,4 @@
-/** Bundles the console's page from packages/node/page/console. In the shipped command, .ci/build.ts puts the result in place of this file. */
+/** Bundles the console's page from packages/node/page/console. In the shipped command, the build puts the result in place of this file. */
 import { join } from "node:path";
 import { bundleFiles } from "@aether/node/internal/monitoring/dashboard-page/bundle";
 

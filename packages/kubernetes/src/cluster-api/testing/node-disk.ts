@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { copyPrograms, writeOciArchive } from "../../../../../.ci/package/image.ts";
+import { copyPrograms, writeOciArchive } from "../../../../../packaging/image.ts";
 import { cache, fillNode } from "../../csi/testing/kubelet-guest.ts";
 import { builtProgram, programs } from "../../testing/kube-cluster.ts";
 

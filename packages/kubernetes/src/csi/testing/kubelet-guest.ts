@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { copyPrograms, makeImage, writeOciArchive } from "../../../../../.ci/package/image.ts";
+import { copyPrograms, makeImage, writeOciArchive } from "../../../../../packaging/image.ts";
 import manifest from "../../../../cli/package.json" with { type: "json" };
 import { programs, type KubeCluster } from "../../testing/kube-cluster.ts";
 

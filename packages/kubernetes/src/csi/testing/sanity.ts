@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { copyPrograms, fillImage, findMissingTool } from "../../../../../.ci/package/image.ts";
+import { copyPrograms, fillImage, findMissingTool } from "../../../../../packaging/image.ts";
 import { TenantCluster } from "./tenant-cluster.ts";
 
 const [given = "", ...flags] = process.argv.slice(2);

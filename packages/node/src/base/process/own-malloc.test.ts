@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { keepMallocVariablesFromChildren, withMallocVariables } from "./own-malloc.ts";
 
 it("the packages' unit sets the allocator's variables", () => {
-  const unit = readFileSync(join(import.meta.dirname, "../../../../../.ci/package/aetherd.service"), "utf8");
+  const unit = readFileSync(join(import.meta.dirname, "../../../../../packaging/aetherd.service"), "utf8");
   expect(unit).toContain(mallocUnitLines);
 });
 

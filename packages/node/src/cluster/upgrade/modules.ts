@@ -7,7 +7,7 @@ export interface Platform {
   readonly arch: string;
 }
 
-/** Modules that the bundle leaves to node (.ci/build.ts, `external`), of those that the daemon uses. */
+/** Modules that the bundle leaves to node (scripts/build/build.ts, `external`), of those that the daemon uses. */
 const native = ["classic-level", "msgpackr-extract"];
 /** Taken along where they are installed: the daemon can do without. */
 const nativeOptional = ["node-pty"];

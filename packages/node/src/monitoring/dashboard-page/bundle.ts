@@ -1,4 +1,4 @@
-/** Bundles the dashboard's page from packages/node/page. In the shipped daemon, .ci/build.ts puts the result in place of this file. */
+/** Bundles the dashboard's page from packages/node/page. In the shipped daemon, the build puts the result in place of this file. */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import type { Metafile, Plugin } from "esbuild";

@@ -1,0 +1,157 @@
+/**
+ * Bundles the two commands: packages/cli/dist/aether.js in parts that load when they are needed, and packages/node/dist/aetherd.js
+ * in one piece, because a daemon outlives the next build and must not look for parts that are gone. With a copy of the daemon, the
+ * manual, the licence, the notices and the list of contents, packages/cli is then what people install.
+ */
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
+import { bundlePage as bundleConsole } from "../../packages/cli/src/workloads/console/bundle.ts";
+import { writeStubs } from "../../packages/compat/src/stubs.ts";
+import { definitionsYaml } from "../../packages/kubernetes/src/kinds/definitions.ts";
+import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
+import { ascii, daemonText } from "./bundle-text.ts";
+import { commonChunk } from "./common-chunk.ts";
+import { lazyBuiltins } from "./lazy-builtins.ts";
+import { clientDeclarations } from "../../packaging/client-types.ts";
+import { listContents, packageFiles } from "../../packaging/contents.ts";
+import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
+import { packedParts } from "./packed-parts.ts";
+
+const root = resolve(import.meta.dirname, "../..");
+const at = (path: string): string => join(root, path);
+
+/** The command finds the daemon and the installer beside itself, and the daemon its smaller build for agents. */
+const daemons = ["aetherd", "aetherd-agent", "aether-installer"];
+const copyOf = (daemon: string): string => at(`packages/cli/dist/${daemon}.js`);
+
+/** Native modules, and those that ws looks for but does not need: found in node_modules at run time. */
+const external = ["classic-level", "msgpackr-extract", "node-pty", "bufferutil", "utf-8-validate"];
+
+/**
+ * Importing a module of Node's reads all its getters, which load more of Node: `WebSocket` of node:http loads undici, and costs an agent 2 MiB.
+ * Requiring it does not. esbuild would copy a required module's exports for each file that imports it, so one module does that for all.
+ */
+const requireBuiltins: Plugin = {
+  name: "require-builtins",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^node:(?:crypto|fs|http|tls|util)$/ }, ({ kind, path, namespace }) =>
+      kind === "require-call" ? null : { path, namespace: namespace === "builtin" ? "required" : "builtin" },
+    );
+    plugin.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
+      contents: `export * from "${path}"; export default require("${path}");`,
+    }));
+    plugin.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
+  },
+};
+
+writeStubs();
+
+const page = await bundlePage();
+const consolePage = await bundleConsole();
+
+/** The daemon carries the dashboard's page inside and the command the console's, so that neither needs esbuild. */
+const embedPage = (filter: RegExp, { texts }: typeof page): Plugin => ({
+  name: "embed-page",
+  setup(plugin) {
+    const contents = `export const bundlePage = async () => (${JSON.stringify({ texts })});`;
+    plugin.onLoad({ filter }, () => ({ contents }));
+  },
+});
+
+const shared: BuildOptions = {
+  absWorkingDir: root,
+  bundle: true,
+  platform: "node",
+  format: "esm",
+  entryNames: "[name]",
+  target: "node22",
+  external,
+  // Readable: a stack trace names functions, and parsing it costs a command less than 2 ms.
+  minifySyntax: true,
+  // Packages of both kinds give their ES modules, so that named imports are what they are without a bundle.
+  mainFields: ["module", "main"],
+  legalComments: "none",
+  metafile: true,
+  logLevel: "warning",
+  // CommonJS packages inside the bundle call require for node's own modules.
+  banner: { js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);' },
+};
+
+async function bundle(names: readonly string[], folder: string, options: BuildOptions): Promise<Metafile> {
+  const made = await build({
+    ...shared,
+    ...options,
+    entryPoints: names.map((name) => at(`${folder}/src/${name}.ts`)),
+    outdir: at(`${folder}/dist`),
+    write: false,
+  });
+  const finish = options.minifyWhitespace === true ? daemonText : ascii;
+  for (const { path, text } of made.outputFiles) replaceOld(path, Buffer.from(finish(text)));
+  const { metafile } = made;
+  if (metafile === undefined) throw new Error("esbuild was asked for a metafile");
+  const outputs = Object.keys(metafile.outputs);
+  const ofDaemons = daemons.map((daemon) => at(`${folder}/dist/${daemon}.js`));
+  removeOld(at(`${folder}/dist`), new Set([...outputs.map((output) => at(output)), ...ofDaemons]));
+  const bytes = Object.values(metafile.outputs).reduce((sum, output) => sum + output.bytes, 0);
+  console.error(
+    `${relative(root, at(`${folder}/dist/${names[0]}.js`))}: ${outputs.length} files, ${Math.round(bytes / 1024)} KiB`,
+  );
+  return metafile;
+}
+
+/** In one step, and only where it is another: daemons and commands may be starting meanwhile. */
+function replaceOld(path: string, contents: Uint8Array): void {
+  if (existsSync(path) && readFileSync(path).equals(contents)) return;
+  mkdirSync(dirname(path), { recursive: true });
+  const making = `${path}.making-${process.pid}`;
+  writeFileSync(making, contents);
+  renameSync(making, path);
+}
+
+/** Parts of earlier builds. Those with the same content kept their names, so a command that runs meanwhile finds its parts. */
+function removeOld(dist: string, made: ReadonlySet<string>): void {
+  for (const file of readdirSync(dist, { recursive: true, withFileTypes: true })) {
+    const path = join(file.parentPath, file.name);
+    if (file.isFile() && !made.has(path) && basename(path).endsWith(".js")) rmSync(path);
+  }
+}
+
+/** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
+const resident: BuildOptions = { minifyWhitespace: true };
+const ofParts: BuildOptions = { ...shared, ...resident, plugins: [embedPage(/dashboard-page\/bundle\.ts$/, page)] };
+const partMetafiles: Metafile[] = [];
+
+const metafiles = [
+  await bundle(["aether", "client"], "packages/cli", {
+    splitting: true,
+    chunkNames: "parts/[name]-[hash]",
+    plugins: [commonChunk, lazyBuiltins, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
+  }),
+  await bundle(["aetherd"], "packages/node", { ...resident, plugins: [requireBuiltins, packedParts(ofParts, partMetafiles)] }),
+  await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins] }),
+  await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
+  ...partMetafiles,
+  page.metafile!,
+  consolePage.metafile!,
+];
+// It is shipped in an image of its own, with its own notices.
+const kubernetes = await bundle(["aether-kubernetes"], "packages/kubernetes", {
+  splitting: true,
+  chunkNames: "parts/[name]-[hash]",
+});
+for (const daemon of daemons) replaceOld(copyOf(daemon), readFileSync(at(`packages/node/dist/${daemon}.js`)));
+replaceOld(at("packages/cli/dist/client.d.ts"), Buffer.from(clientDeclarations()));
+replaceOld(at("packages/cli/LICENSE"), readFileSync(at("LICENSE")));
+const intro =
+  "Aether is under the Apache License 2.0 (see LICENSE). It is delivered with parts of these packages, under their own licences:";
+replaceOld(at("packages/cli/THIRD-PARTY-NOTICES"), Buffer.from(thirdPartyNotices(intro, bundledPackages(metafiles).map(at))));
+replaceOld(
+  at("packages/kubernetes/dist/THIRD-PARTY-NOTICES"),
+  Buffer.from(thirdPartyNotices(intro, bundledPackages([kubernetes]).map(at))),
+);
+replaceOld(at("packages/kubernetes/chart/crds/aether.yaml"), Buffer.from(definitionsYaml()));
+// Hints name pages of the manual.
+rmSync(at("packages/cli/docs"), { recursive: true, force: true });
+cpSync(at("docs"), at("packages/cli/docs"), { recursive: true });
+replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cli"), packageFiles)));

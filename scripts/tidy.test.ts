@@ -1,0 +1,179 @@
+/**
+ * The tree tidies itself: what a reviewer would say every time is said here once.
+ */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { listFiles, root } from "./suites/tree.ts";
+
+const tracked = listFiles();
+const text = (file: string): string => readFileSync(join(root, file), "utf8");
+const code = tracked.filter((file) => /\.(tsx?|js|mjs)$/.test(file) && !file.startsWith("fixtures/"));
+
+describe("the tree", () => {
+  it("has no file with a name that says nothing", () => {
+    const empty = /^(utils?|helpers?|common|misc|index|shared|lib|stuff|constants)\.(ts|js|mjs)$/;
+    expect(code.filter((file) => empty.test(basename(file)))).toEqual([]);
+  });
+
+  it("has no folder with a name that says nothing", () => {
+    expect(code.filter((file) => /(^|\/)(utils?|helpers?|common|misc)\//.test(file))).toEqual([]);
+  });
+
+  it("has lines of at most 150 columns", () => {
+    const long = code.flatMap((file) =>
+      text(file)
+        .split("\n")
+        .flatMap((line, at) => (line.length > 150 ? [`${file}:${at + 1} has ${line.length}`] : [])),
+    );
+    expect(long).toEqual([]);
+  });
+
+  it("leaves no note to self behind", () => {
+    const note = /\b(TODO|FIXME|XXX|HACK)\b/;
+    expect(code.filter((file) => file !== "scripts/tidy.test.ts" && note.test(text(file)))).toEqual([]);
+  });
+
+  it("focuses or postpones no test silently", () => {
+    const focused = /\b(it|test|describe)\.(only|todo)\(|\bxit\(/;
+    expect(
+      code.filter((file) => file.endsWith(".test.ts") && file !== "scripts/tidy.test.ts" && focused.test(text(file))),
+    ).toEqual([]);
+  });
+
+  it("holds no file over 1 MiB", () => {
+    // The API's document is generated, and grows with each route.
+    const written = tracked.filter((file) => file !== "fixtures/api/openapi.json");
+    expect(written.filter((file) => statSync(join(root, file)).size > 1024 * 1024)).toEqual([]);
+  });
+
+  it("keeps shell and daemon entry points executable", () => {
+    const run = statSync(join(root, ".ci/run"));
+    expect(run.mode & 0o111).not.toBe(0);
+  });
+});
+
+describe("source files", () => {
+  /** Everything a file names in an import, resolved to a path in the tree. */
+  const importsOf = (file: string): string[] => {
+    const specifiers = [...text(file).matchAll(/(?:from|import)\s*\(?\s*["']([^"']+)["']/g)].map((match) => match[1] ?? "");
+    // Files that are run rather than imported: `join(import.meta.dirname, "testing/idle…")`.
+    const run = [...text(file).matchAll(/(?:import\.meta\.dirname,|new URL\()\s*["'`]([^"'`]+\.ts)["'`]/g)];
+    const paths = run.map((match) => `./${match[1] ?? ""}`);
+    return [...specifiers, ...paths].flatMap((specifier) => {
+      const ours = /^@aether\/([a-z-]+)\/internal\/(.+)$/.exec(specifier);
+      if (ours !== null) return [`packages/${ours[1]}/src/${ours[2]}.ts`];
+      if (specifier.startsWith(".")) return [join(dirname(file), specifier)];
+      return [];
+    });
+  };
+
+  it("are all reached from a command, a bench, a test or the build", () => {
+    const roots = code.filter(
+      (file) =>
+        file.endsWith(".test.ts") ||
+        !file.startsWith("packages/") ||
+        /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
+        /^packages\/core\/src\/[a-z\d/-]+\/testing\/samples\.ts$/.test(file) ||
+        file === "packages/cli/src/aether.ts" ||
+        file === "packages/cli/src/client.ts" ||
+        file === "packages/cli/src/delivery/deploy/testing/main.ts" ||
+        file === "packages/cli/src/journey/testing/cloud/smoke.ts" ||
+        file === "packages/cli/src/metal/lab/testing/main.ts" ||
+        file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
+        /^packages\/node\/page\/(console|views)\//.test(file) ||
+        file === "packages/kubernetes/src/aether-kubernetes.ts" ||
+        file === "packages/kubernetes/src/csi/testing/sanity.ts" ||
+        /^packages\/kubernetes\/src\/testing\/(die-after-write|log-requests)\.ts$/.test(file) ||
+        file === "packages/node/src/aetherd.ts" ||
+        file === "packages/node/src/daemon/aetherd-agent.ts" ||
+        file === "packages/node/src/installer/aether-installer.ts" ||
+        file === "packages/node/src/daemon/testing/deadman-guest.ts" ||
+        /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest|storage-trial)\.ts$/.test(file) ||
+        /^packages\/sim\/src\/(sim|soak|jitter|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
+    );
+    const live = new Set(roots);
+    const queue = [...roots];
+    for (let next = queue.pop(); next !== undefined; next = queue.pop()) {
+      for (const target of importsOf(next)) {
+        if (!live.has(target)) {
+          live.add(target);
+          queue.push(target);
+        }
+      }
+    }
+    expect(code.filter((file) => file.startsWith("packages/") && !live.has(file))).toEqual([]);
+  });
+
+  it("import only what exists", () => {
+    const missing = code.flatMap((file) =>
+      importsOf(file)
+        .filter((target) => /\.(ts|js|json)$/.test(target) && !target.startsWith("..") && !existsSync(join(root, target)))
+        .map((target) => `${file} -> ${target}`),
+    );
+    expect(missing.filter((row) => !row.startsWith("scripts/tidy.test.ts") && !row.includes("dist/"))).toEqual([]);
+  });
+});
+
+describe("dependencies", () => {
+  type Kind = "dependencies" | "devDependencies" | "optionalDependencies";
+  const manifestOf = (file: string): Partial<Record<Kind, Record<string, string>>> & { readonly version?: string } =>
+    JSON.parse(text(file));
+  const manifests = tracked.filter((file) => /^(packages\/[a-z]+\/)?package\.json$/.test(file));
+  const names = manifests
+    .map(manifestOf)
+    .flatMap((manifest) =>
+      [manifest.dependencies, manifest.devDependencies, manifest.optionalDependencies].flatMap((set) => Object.keys(set ?? {})),
+    );
+
+  it("each have a line in docs/dependencies.md", () => {
+    const page = text("docs/dependencies.md");
+    expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+  });
+
+  it("are the same for who installs the repository and for who installs the command's package", () => {
+    const repository = manifestOf("package.json");
+    const command = manifestOf("packages/cli/package.json");
+    expect(repository.optionalDependencies).toEqual(command.optionalDependencies);
+    // All else is in the bundles.
+    expect([repository.dependencies, command.dependencies, command.devDependencies]).toEqual([undefined, undefined, undefined]);
+  });
+
+  it("leave the version in one place, the manifest of the command's package", () => {
+    expect(manifests.filter((file) => manifestOf(file).version !== undefined)).toEqual(["packages/cli/package.json"]);
+  });
+
+  it("are locked with every optional platform package, so that npm ci works", () => {
+    const lock = JSON.parse(text("package-lock.json")) as {
+      packages: Record<string, { optionalDependencies?: Record<string, string> }>;
+    };
+    const known = Object.keys(lock.packages).map((key) => key.replace(/^.*node_modules\//, ""));
+    const missing = Object.values(lock.packages).flatMap((entry) =>
+      Object.keys(entry.optionalDependencies ?? {}).filter((name) => !known.includes(name)),
+    );
+    expect([...new Set(missing)]).toEqual([]);
+  });
+
+  it("ask for the Node that the manual names, which in a checkout is the one that the compiled tools ask for", () => {
+    const { packages } = JSON.parse(text("package-lock.json")) as { packages: Record<string, { engines?: { node: string } }> };
+    const nodeOf = (file: string): string => JSON.parse(text(file)).engines.node;
+    // npm leaves out an optional package whose `engines` do not fit, without a word.
+    for (const tool of ["oxlint", "oxfmt", "rolldown"])
+      expect(packages[`node_modules/@${tool}/binding-linux-x64-gnu`]?.engines?.node, tool).toBe(nodeOf("package.json"));
+    const versions = nodeOf("package.json")
+      .match(/\d+\.\d+/g)
+      ?.join(", ");
+    for (const page of ["README.md", "CONTRIBUTING.md", "docs/start/install.md"])
+      expect(text(page)).toContain(`Node ${versions} or later`);
+    expect(text("docs/start/install.md")).toContain(`any Node from ${nodeOf("packages/cli/package.json").replace(">=", "")} on`);
+  });
+
+  it("name no registry host", () => {
+    const hosts = /registry\.npmjs|deb\.debian\.org|artifactory|nexus|verdaccio/;
+    expect(
+      tracked.filter(
+        (file) => file !== "scripts/tidy.test.ts" && statSync(join(root, file)).size < 1e6 && hosts.test(text(file)),
+      ),
+    ).toEqual([]);
+  });
+});
