@@ -8,11 +8,11 @@ import { appendFileSync, copyFileSync, createReadStream, existsSync, mkdirSync, 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { basename, join, resolve } from "node:path";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { pinnedPackages } from "../packages/cli/src/base/bundle/pinned-packages.ts";
 import type { NodesAnswer } from "../packages/cli/src/base/context/api.ts";
 import { Operator } from "../packages/cli/src/testing/operator.ts";
-import { hashFile } from "../packages/node/src/host/hash-file.ts";
 import { toolsFolder } from "../scripts/tools/environment.ts";
 import { makeMachineBundle } from "./bundle.ts";
 

@@ -8,10 +8,10 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
 import { logName } from "@aether/node/internal/agent/workloads/runtime/shim";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Fleet } from "./fleet.ts";
 
 const shipped = join(import.meta.dirname, "../../packages/cli/dist/aetherd.js");

@@ -7,7 +7,7 @@ import { hostOf, type Site } from "@aether/cli/internal/delivery/deploy/testing/
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { processOf } from "@aether/node/internal/agent/workloads/runtime/processes";
-import { namesIn, textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { BenchOptions } from "../options.ts";
 import { cpuMsOf } from "../process-costs.ts";
 import { report } from "../stage.ts";

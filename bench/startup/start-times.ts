@@ -13,9 +13,9 @@ import { endWork } from "@aether/node/internal/agent/workloads/resources/end-wor
 import { Launcher } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { logName } from "@aether/node/internal/agent/workloads/runtime/shim";
 import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { emptyView } from "@aether/node/internal/agent/link/view";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { StartTimes } from "./figures.ts";
 
 export interface Trial {

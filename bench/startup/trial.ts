@@ -3,7 +3,7 @@ import { execSync } from "node:child_process";
 import { join } from "node:path";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { pidFile } from "@aether/node/internal/agent/workloads/runtime/container/podman";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { startTimes, type Trial } from "./start-times.ts";
 
 const [kind = "", rounds, withinMs, images = ""] = process.argv.slice(2);

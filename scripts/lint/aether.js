@@ -8,17 +8,17 @@ import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } fr
 const floors = {
   core: [],
   raft: [],
-  cloud: ["core"],
-  store: ["raft", "core"],
-  node: ["store", "raft", "cloud", "core"],
-  cli: ["node", "store", "cloud", "core"],
-  kubernetes: ["core"],
-  sim: ["cli", "node", "store", "cloud", "raft", "core"],
+  system: [],
+  cloud: ["core", "system"],
+  store: ["raft", "core", "system"],
+  node: ["store", "raft", "cloud", "core", "system"],
+  cli: ["node", "store", "cloud", "core", "system"],
+  kubernetes: ["core", "system"],
+  sim: ["cli", "node", "store", "cloud", "raft", "core", "system"],
 };
 
-/** The two modules of cloud that do I/O for everybody, which core cannot. They load nothing else of cloud's providers. */
+/** The module of cloud that sends HTTP for everybody. It loads nothing of cloud's providers. */
 const outboundClient = "@aether/cloud/internal/http/outbound";
-const durableFiles = "@aether/cloud/internal/local/durable-file";
 
 const roomOf = (file) => /packages\/(?!compat)([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
@@ -43,7 +43,7 @@ const floorsRule = {
     if (allowed === undefined) return {};
     return onImports((node, specifier) => {
       const ours = /^@aether\/([a-z-]+)(\/|$)/.exec(specifier)?.[1];
-      const isShared = room === "store" && [outboundClient, durableFiles].includes(specifier);
+      const isShared = room === "store" && specifier === outboundClient;
       if (ours !== undefined && !allowed.includes(ours) && !isShared) {
         const may = allowed.length === 0 ? "nothing of ours" : allowed.join(", ");
         context.report({ node, message: `packages/${room} may not import packages/${ours}: its floor allows ${may}` });
@@ -127,11 +127,10 @@ const entryPointsRule = importRule(({ from, to }) => {
 
 const agentApartRule = importRule(({ from, to }) => {
   const agent = /^node\/src\/(agent|host)\//;
-  if (!agent.test(from) || isTest(from) || agent.test(to) || to.startsWith("core/")) return null;
-  if (to === "cloud/src/local/durable-file.ts") return null;
+  if (!agent.test(from) || isTest(from) || agent.test(to) || /^(core|system)\//.test(to)) return null;
   // An agent loads these only in a cluster with a log sink.
   if (from.startsWith("node/src/host/sinks/") && /^cloud\/src\/http\/(outbound|system-authorities)\.ts$/.test(to)) return null;
-  return `the agent may import only itself, core and libraries, not ${to}: have it passed in`;
+  return `the agent may import only itself, core, system and libraries, not ${to}: have it passed in`;
 });
 
 /** Sources and bundles must run the same code, and the stubs of old paths lead through adapters. */
@@ -242,24 +241,24 @@ const sharedFunctions = [
   [/\.call</g, "clientOf", []],
   // The simulator's checker writes the views that it expects by itself.
   [/\bthings\[["`]/g, "the noun's viewKey", ["profiles/cluster/agents/views.ts"]],
-  // socat prints bytes, and stty has no deadline. The CSI driver may import only core.
+  // socat prints bytes, and stty has no deadline.
   [
     /\bexecFile\(|\bpromisify\(exec(File)?\)/g,
     "runToEnd",
-    ["host/run-to-end.ts", "network/neighbours.ts", "runtime/terminal.ts", "csi/node/program.ts"],
+    ["system/src/run-to-end.ts", "network/neighbours.ts", "runtime/terminal.ts"],
   ],
   // The simulator's scripts call git, and are not shipped.
   [
     /\b(spawn|exec|execFile)Sync\(/g,
     "runToEndSync",
-    ["host/run-to-end.ts", "soak/record.ts", "chaos/chaos.ts", "mutants/mutants.ts"],
+    ["system/src/run-to-end.ts", "soak/record.ts", "chaos/chaos.ts", "mutants/mutants.ts"],
   ],
-  // Collecting the output of `spawn`. cloud is below runToEnd, a sensor's program may never end even when killed, and restic streams.
+  // Collecting the output of `spawn`. A sensor's program may never end even when killed, and restic streams.
   // git prints bytes, and its helpers must end with it.
   [
     /\.stdout\??(\.setEncoding\("utf8"\))?\.on\("data"/g,
     "runToEnd",
-    ["cloud/src/hosts/program.ts", "telemetry/sensors.ts", "backup/restic.ts", "git/run-git.ts"],
+    ["system/src/start-program.ts", "telemetry/sensors.ts", "backup/restic.ts", "git/run-git.ts"],
   ],
 ];
 

@@ -77,7 +77,7 @@ describe("paths in text", () => {
       pages,
       /(?<![\w/.-])((?:packages|fixtures|bench|docs|scripts|packaging|\.ci)\/[\w./*…<{-]+)(?:#([\w-]+))?/g,
     );
-    const short = findMentions(pages, /`((?:core|raft|store|cloud|node|cli|sim)\/src\/[\w./*…<{-]+)/g);
+    const short = findMentions(pages, /`((?:core|raft|store|cloud|node|cli|sim|system)\/src\/[\w./*…<{-]+)/g);
     const mentions = [...whole, ...short.map((mention) => ({ ...mention, path: `packages/${mention.path}` }))];
     expect(mentions.length).toBeGreaterThan(100);
     expect(listBroken(mentions.filter(({ path }) => !isPattern(path) && !isBuilt(path)))).toEqual([]);

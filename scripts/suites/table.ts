@@ -38,6 +38,7 @@ export const suites: readonly Suite[] = [
     covers: [
       "packages/raft/src",
       "packages/store/src",
+      "packages/system/src",
       "packages/core/src/kernel",
       "packages/node/src/cluster/backup",
       "packages/node/src/cluster/recovery",

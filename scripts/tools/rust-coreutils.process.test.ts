@@ -4,8 +4,8 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { describe, expect, it } from "vitest";
-import { runToEnd } from "../../packages/node/src/host/run-to-end.ts";
 import { root } from "../suites/tree.ts";
 import { rustCoreutils } from "./environment.ts";
 

@@ -3,13 +3,13 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, 
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isAlive, readStartTime } from "@aether/system/internal/process-table";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { clusterLabels, nodeLabels } from "./contract/labels.ts";
 import { makeLocalProvider, type LocalOptions } from "./local.ts";
 import { choosePorts } from "./local/ports.ts";
-import { isAlive, readStartTime } from "./local/process-table.ts";
 import { recordPath, type InstanceRecord } from "./local/registry.ts";
 import type { CloudError, CloudProvider, Instance, InstanceSpec } from "./contract/provider.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";

@@ -10,16 +10,16 @@ import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { makeFolder } from "@aether/system/internal/durable-file";
+import { isAlive, readStartTime } from "@aether/system/internal/process-table";
 import { applyLabels, asPeer, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
-import { makeFolder } from "./local/durable-file.ts";
 import { call } from "./local/call.ts";
 import { makeLocalCertificates } from "./local/certificates.ts";
 import { exclusively } from "./local/exclusive.ts";
 import { fault } from "./local/failure.ts";
 import { isPortFree } from "./local/ports.ts";
-import { isAlive, readStartTime } from "./local/process-table.ts";
 import { readRecord, readRecords, writeRecord, type InstanceRecord } from "./local/registry.ts";
 import type {
   CloudProvider,

@@ -4,7 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 
 const docs = join(import.meta.dirname, "../../../docs");
 export const trustPage = join(docs, "evidence/trust.md");

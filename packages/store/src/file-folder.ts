@@ -4,7 +4,7 @@
  */
 import { mkdir, open, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { syncFolder } from "@aether/cloud/internal/local/durable-file";
+import { syncFolder } from "@aether/system/internal/durable-file";
 
 /** One folder; names are plain file names in it. A rename is durable only after {@link sync}. */
 export interface FileFolder {

@@ -1,7 +1,7 @@
 /** Folders within folders, for what a repository keeps beside its packs. Paths are names divided by slashes, "" is the root. */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { syncFolder } from "@aether/cloud/internal/local/durable-file";
+import { syncFolder } from "@aether/system/internal/durable-file";
 import { type FileFolder, fileFolder } from "./file-folder.ts";
 
 export interface FolderTree {

@@ -6,9 +6,9 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { writeRecord, type InstanceRecord } from "@aether/cloud/internal/local/registry";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import type { Journal } from "../base/home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 

@@ -16,9 +16,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { builtCommand, compileCache } from "./built-command.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures/clusters");

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess, readStartTime } from "@aether/cloud/internal/local/process-table";
 import { writeRecord } from "@aether/cloud/internal/local/registry";
+import { awaitEnd, signalProcess, readStartTime } from "@aether/system/internal/process-table";
 import type { Operator } from "./operator.ts";
 
 /** Kills a daemon of a local cluster, and starts the same command with more variables. `wrapper` is a command that ends by becoming it. */

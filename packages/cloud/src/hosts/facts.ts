@@ -2,10 +2,10 @@
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { findPackagesScript, kernelHasWireguard } from "@aether/core/internal/config/package-script";
 import { noPackages } from "@aether/core/internal/config/package-settings";
+import { plainLines } from "@aether/system/internal/start-program";
 import { listAddressesScript, parseAddresses, type HostAddresses } from "./address-checks.ts";
 import { parseClaim, type Installation } from "./installations.ts";
 import type { Logins } from "./logins.ts";
-import { plainLines } from "./program.ts";
 import { claimFile, leftoversFunction, preamble } from "./scripts.ts";
 
 /** A number that the host did not tell is NaN. */

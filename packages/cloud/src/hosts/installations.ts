@@ -1,8 +1,8 @@
 /** This computer's record of what it has installed where. It also knows hosts that are off, dead, or without a login. */
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { isSome } from "effect/Option";
 import * as Schema from "effect/Schema";
 import { agentRole, carries, labelKeys } from "../contract/labels.ts";
-import { readIfThere, writeDurably } from "../local/durable-file.ts";
 import { fault } from "./failure.ts";
 
 const Installation = Schema.Struct({

@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { value as reveal } from "effect/Redacted";
 import type { Host, HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { plainLines, type Environment } from "@aether/system/internal/start-program";
 import { adoptionFault } from "../contract/adoption.ts";
 import { bookKeys, bookKeysIn, specDigest, withoutBook } from "../contract/derivation.ts";
 import { CloudFailure } from "../contract/failure.ts";
@@ -16,7 +17,6 @@ import { changeInstallations, nodeOf, parseClaim, readInstallations, type Instal
 import type { Logins } from "./logins.ts";
 import { dialFromHere } from "./port-checks.ts";
 import { isOn, setHostPower } from "./power.ts";
-import { plainLines, type Environment } from "./program.ts";
 import {
   asOwner,
   claimFile,

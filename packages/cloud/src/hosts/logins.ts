@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { lastWords, startProgram, type Ended, type Environment, type Program } from "@aether/system/internal/start-program";
 import type { CloudFailure } from "../contract/failure.ts";
 import { fault } from "./failure.ts";
-import { lastWords, startProgram, type Ended, type Environment, type Program } from "./program.ts";
 
 /** Where a person answers questions. */
 export interface Terminal {

@@ -4,9 +4,9 @@ import { connect } from "node:net";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { errnoOf } from "../local/durable-file.ts";
+import { errnoOf } from "@aether/system/internal/durable-file";
+import { lastWords, plainLines } from "@aether/system/internal/start-program";
 import type { Logins } from "./logins.ts";
-import { lastWords, plainLines } from "./program.ts";
 
 export interface Listener {
   readonly host: Host;

@@ -1,12 +1,12 @@
 /** Switches a host by its `power_command`, in the words of `ipmitool chassis power`. */
 import { millis } from "effect/Duration";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { lastWords, startProgram, type Environment } from "@aether/system/internal/start-program";
 import { CloudFailure } from "../contract/failure.ts";
 import { systemClock } from "../contract/clock.ts";
 import { pollUntil } from "../contract/polling.ts";
 import { asAnswer, fault } from "./failure.ts";
 import type { Logins } from "./logins.ts";
-import { lastWords, startProgram, type Environment } from "./program.ts";
 
 const commandMs = 60_000;
 /** The firmware of a server takes minutes. */

@@ -1,5 +1,5 @@
 /** The data of volumes that removing an installation would erase. ZFS, LVM and other locations are outside of it, and stay. */
-import { plainLines } from "./program.ts";
+import { plainLines } from "@aether/system/internal/start-program";
 import { agentFolder, isClaimedBy, preamble } from "./scripts.ts";
 
 export interface StoredVolume {

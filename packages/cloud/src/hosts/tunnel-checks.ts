@@ -4,12 +4,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { lastWords, plainLines } from "@aether/system/internal/start-program";
 import { passed, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { asAnswer } from "./failure.ts";
 import type { Logins } from "./logins.ts";
 import { listenerScript, routeOf } from "./port-checks.ts";
-import { lastWords, plainLines } from "./program.ts";
 
 const check = "tunnel port";
 const startMs = 30_000;

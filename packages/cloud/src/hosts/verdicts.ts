@@ -1,10 +1,10 @@
 /** Turns a host's facts into preflight checks. Pure. An unknown number is NaN, so `!(x >= limit)` is true for it and `x < limit` is not. */
+import { plainLines } from "@aether/system/internal/start-program";
 import { labelKeys } from "../contract/labels.ts";
 import { passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { HostFacts } from "./facts.ts";
 import { nodeOf, type Installation } from "./installations.ts";
-import { plainLines } from "./program.ts";
 import { uninstaller } from "./scripts.ts";
 
 export interface Expected {

@@ -1,9 +1,9 @@
 /** The edge between the local provider's plain async code and effects. */
 import { tryPromise, type Effect } from "effect/Effect";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { CloudFailure } from "../contract/failure.ts";
 import type { CloudError } from "../contract/provider.ts";
-import { errnoOf } from "./durable-file.ts";
 import { BadRecord } from "./registry.ts";
 
 /** What the file system says becomes the typed failure; anything else that is thrown is a defect. */

@@ -6,12 +6,12 @@
 import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { ifMissing, readIfThere, syncFolder, writeDurably } from "@aether/system/internal/durable-file";
 import { value as reveal } from "effect/Redacted";
 import { domainsFault, isFresh, sameDomains, type CertificateIssuer, type SignedCertificate } from "../certificates/issuer.ts";
 import { carries, labelFault } from "../contract/labels.ts";
 import type { Certificates, Labels, ManagedCertificate } from "../contract/provider.ts";
 import { call } from "./call.ts";
-import { ifMissing, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
 import { exclusively } from "./exclusive.ts";
 import { fault } from "./failure.ts";
 import { BadRecord } from "./registry.ts";

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ownProcess } from "@aether/system/internal/process-table";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ownProcess } from "./process-table.ts";
 import { readRecord, writeRecord, type InstanceRecord } from "./registry.ts";
 import { detachInstance } from "./detach.ts";
 

@@ -1,10 +1,10 @@
 /** Removes an instance from the registry but keeps its folder. The recovery of a cluster uses it. */
 import { rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, syncFolder } from "./durable-file.ts";
+import { ifMissing, syncFolder } from "@aether/system/internal/durable-file";
+import { isLock, takeLock } from "@aether/system/internal/lock";
+import { isAlive } from "@aether/system/internal/process-table";
 import type { LocalFolders } from "./instance.ts";
-import { isLock, takeLock } from "./lock.ts";
-import { isAlive } from "./process-table.ts";
 import { readRecord, removeRecord } from "./registry.ts";
 
 const lockWaitMs = 30_000;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import { isLock, takeLock } from "@aether/system/internal/lock";
 import { fault } from "./failure.ts";
-import { isLock, takeLock } from "./lock.ts";
 
 const nameGrammar = /^[a-z][a-z0-9-]{0,40}$/;
 const lockWaitMs = 30_000;

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { constants } from "node:os";
-import { readStartTime } from "./process-table.ts";
+import { readStartTime } from "@aether/system/internal/process-table";
 
 const advice: Partial<Record<NodeJS.Signals, string>> = {
   // LevelDB maps its tables into memory, where a failed read is a signal and not an error.

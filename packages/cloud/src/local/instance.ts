@@ -4,13 +4,20 @@ import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { isAbsolute, join, relative } from "node:path";
 import { millis } from "effect/Duration";
 import type { Instance, InstanceState, PowerAction } from "../contract/provider.ts";
-import { errnoOf, makeFolder, writeDurably } from "./durable-file.ts";
 import { fault } from "./failure.ts";
 import { logFatalSignal } from "./fatal-signal.ts";
 import { memberRegistryVariable } from "./member-watch.ts";
-import { awaitEnd, findProcess, isAlive, signalProcess, readStartTime, type ProcessId } from "./process-table.ts";
 import { removeRecord, writeRecord, type InstanceRecord } from "./registry.ts";
 import { mallocVariables } from "@aether/core/internal/kernel/malloc-variables";
+import { errnoOf, makeFolder, writeDurably } from "@aether/system/internal/durable-file";
+import {
+  awaitEnd,
+  findProcess,
+  isAlive,
+  signalProcess,
+  readStartTime,
+  type ProcessId,
+} from "@aether/system/internal/process-table";
 
 export interface LocalFolders {
   readonly registryDir: string;

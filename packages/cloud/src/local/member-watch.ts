@@ -1,5 +1,5 @@
 /** On the local provider a member's daemon stands for its machine, so the agent of that node ends when the daemon has died. */
-import { isAlive } from "./process-table.ts";
+import { isAlive } from "@aether/system/internal/process-table";
 import { readRecord, type InstanceRecord } from "./registry.ts";
 
 export const memberRegistryVariable = "AETHER_LOCAL_MEMBERS";

@@ -2,9 +2,9 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { listFolder, readIfThere, syncFolder, writeDurably } from "@aether/system/internal/durable-file";
+import type { ProcessId } from "@aether/system/internal/process-table";
 import type { Labels } from "../contract/provider.ts";
-import { listFolder, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
-import type { ProcessId } from "./process-table.ts";
 
 /**
  * `power` is what was last asked for. "starting" is written before a spawn: whoever finds it, with the starter gone, must look

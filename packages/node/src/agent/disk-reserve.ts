@@ -7,8 +7,8 @@
 import { randomBytes } from "node:crypto";
 import { link, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { errnoOf, ifMissing, listFolder, makeFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { errnoOf, ifMissing, listFolder, makeFolder, syncFolder } from "@aether/system/internal/durable-file";
 
 const blockBytes = 4_096;
 /** Spares for the records of tasks, and for the view. The large ones grow with the largest file that the agent has saved. */

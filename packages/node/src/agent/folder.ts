@@ -2,9 +2,9 @@
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import { DiskReserve } from "./disk-reserve.ts";
 import { AgentFault, type AgentDisk } from "./host.ts";
 import { makeKey } from "./link/keys.ts";

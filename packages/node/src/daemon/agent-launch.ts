@@ -1,8 +1,8 @@
 /** Starts the release that is selected for an agent, and supervises the trial of a new one (docs/internals/cluster/upgrades.md). */
 import { setTimeout as sleep } from "node:timers/promises";
-import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { awaitEnd, isAlive, signalProcess } from "@aether/system/internal/process-table";
 import { bootClock } from "../agent/boot-clock.ts";
 import { askAgent } from "../agent/control.ts";
 import { AgentFault } from "../agent/host.ts";

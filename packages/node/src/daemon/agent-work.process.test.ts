@@ -9,10 +9,10 @@ import type { Assignment } from "@aether/core/internal/workloads/placement/assig
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { NodeWork } from "../agent/node-work.ts";
 import { Launcher } from "../agent/workloads/runtime/launcher.ts";
 import { assignmentOf } from "../agent/workloads/runtime/testing/task.ts";
-import { textIn } from "../agent/monitoring/telemetry/reading.ts";
 import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { clock, openWork, order } from "./testing/open-work.ts";
 

@@ -1,9 +1,9 @@
 /** `aetherd bundle`: from the command line to a run of the launcher and its exit code. */
 import { readFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { readSigners } from "../agent/bundles/launcher/admit.ts";
 import { diagnose } from "../agent/bundles/launcher/diagnose.ts";
 import { exitCodeOf, type LauncherEvent, type Verb } from "../agent/bundles/launcher/events.ts";

@@ -10,6 +10,7 @@ import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { renderCoverScript } from "../agent/fencing/deadman/cover.ts";
 import { DeadmanProcess } from "../agent/fencing/deadman/deadman-process.ts";
 import { gateScript } from "../agent/fencing/deadman/script.ts";
@@ -21,7 +22,6 @@ import { ProcessRuntime } from "../agent/workloads/runtime/process.ts";
 import { assignmentOf, disposeTask, taskOf } from "../agent/workloads/runtime/testing/task.ts";
 import { qemu } from "../agent/workloads/runtime/vm/qemu-command.ts";
 import { has, linux } from "../agent/workloads/runtime/vm/testing/guests.ts";
-import { textIn } from "../agent/monitoring/telemetry/reading.ts";
 import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { clock, openWork, order } from "./testing/open-work.ts";
 

@@ -4,8 +4,8 @@
  * with it, so such a call returns only when it has failed, with the reason.
  */
 import { realpathSync } from "node:fs";
-import { awaitEnd, isAlive, ownProcess, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { addressText } from "@aether/core/internal/kernel/address";
+import { awaitEnd, isAlive, ownProcess, signalProcess } from "@aether/system/internal/process-table";
 import { clientTls } from "../base/pki/tls.ts";
 import { makePeerHttp } from "../cluster/member/peer-http.ts";
 import { ReleaseFolder, type Selection, type Trial } from "../cluster/upgrade/folder.ts";

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { ProcessPaths } from "@aether/core/internal/storage/volume/order";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { textIn } from "../agent/monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { NodeWork } from "../agent/node-work.ts";
 import { TaskStore } from "../agent/workloads/resources/task-store.ts";
 import { accountFor } from "../agent/workloads/runtime/account.ts";

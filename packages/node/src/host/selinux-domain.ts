@@ -4,8 +4,8 @@
  * `unconfined_t`, where they run as from root's shell. Containers stay confined. RHEL's policy has another domain for such services.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { runToEndSync } from "@aether/system/internal/run-to-end";
 import { ownCommandLine } from "./own-command-line.ts";
-import { runToEndSync } from "./run-to-end.ts";
 
 const nextContextFile = "/proc/self/attr/exec";
 

@@ -1,7 +1,7 @@
 /** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/evidence/trust.md. */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 import { table, trustPage, writeBlock } from "../page.ts";
 import { root } from "./copy.ts";
 import type { Mutant } from "./patch.ts";

@@ -4,7 +4,7 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { cpus, release } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ifMissing, writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, writeAtomically } from "@aether/system/internal/durable-file";
 import { table } from "../page.ts";
 import { sumCounts } from "../counts.ts";
 import type { RunFlags } from "../plan/run-flags.ts";

@@ -2,8 +2,8 @@
 import { mkdir, readdir, readFile, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { ifMissing, syncFolder, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { ifMissing, syncFolder, writeAtomically } from "@aether/system/internal/durable-file";
 import { type FolderIdentity, formatVersion } from "./keys.ts";
 
 export const logFolder = (dir: string): string => join(dir, "log");

@@ -3,9 +3,9 @@
  * (damaged) or foreign (not this member's). The guard is a small file beside the database that records how much of the log was durable.
  */
 import { mkdir, readdir } from "node:fs/promises";
-import { syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { NodeId } from "@aether/raft/internal/types";
+import { syncFolder } from "@aether/system/internal/durable-file";
 import { FolderBusy } from "./errors.ts";
 import {
   exists,

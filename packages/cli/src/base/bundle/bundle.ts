@@ -1,7 +1,7 @@
 /** `aether cloud bundle FILE`: what `bundle_url` names, made of this installation. */
 import { createRequire } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
-import { runToEndSync } from "@aether/node/internal/host/run-to-end";
+import { runToEndSync } from "@aether/system/internal/run-to-end";
 import { findDaemon } from "./find-daemon.ts";
 import type { Run } from "../terminal/command.ts";
 import { exit, Failure, usage } from "../terminal/failure.ts";

@@ -12,7 +12,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
 import { runProgram } from "@aether/node/internal/cluster/upgrade/archive";
 import { moduleFiles } from "@aether/node/internal/cluster/upgrade/modules";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { cached, cacheFolder } from "../tools/cache.ts";

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { hashFile } from "@aether/node/internal/host/hash-file";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { parseProcessor, type Processor } from "./bundle-files.ts";
 import { gatherBundleParts, makeBundle } from "./bundle.ts";
 import type { Fetching } from "./foreign-parts.ts";

@@ -1,11 +1,11 @@
 /** An access file: all that a person needs to use a cluster from another computer. See docs/internals/identity/identity.md. */
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { open, rm } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import { decodeText, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { certificateOf, parsePerson, type Person } from "../pki/person.ts";
 import { exit, Failure, usage } from "../terminal/failure.ts";
 import { faultText } from "../terminal/machine-fault.ts";

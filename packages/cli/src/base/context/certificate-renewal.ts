@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { isValidAt, checkValidity } from "@aether/node/internal/base/pki/validity";
+import { errnoOf, writeDurably } from "@aether/system/internal/durable-file";
 import { parsePerson, readPerson, type Person } from "../pki/person.ts";
 import { Failure } from "../terminal/failure.ts";
 import { faultText } from "../terminal/machine-fault.ts";

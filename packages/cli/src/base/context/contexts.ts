@@ -1,10 +1,10 @@
 /** Contexts: which cluster a command talks to, at which endpoints, as whom. Kept in `$AETHER_HOME/config.toml`, mode 0600. */
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml/text";
 import { stringify } from "smol-toml";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../terminal/failure.ts";
 import { suggest } from "../terminal/suggest.ts";
 import { homePath, readTextIfThere } from "../terminal/text-file.ts";

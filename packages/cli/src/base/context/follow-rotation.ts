@@ -2,8 +2,8 @@
 import { randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { caPin, casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { clientOf } from "./api.ts";
 import type { Context } from "./contexts.ts";
 import { openHttpsApi, type Credentials } from "./https-api.ts";

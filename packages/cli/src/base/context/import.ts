@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { readPerson } from "../pki/person.ts";
 import type { Run } from "../terminal/command.ts";
 import { exit, Failure, usage } from "../terminal/failure.ts";

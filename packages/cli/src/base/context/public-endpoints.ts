@@ -1,8 +1,8 @@
 /** Before a command connects: an imported context follows the members of a cloud cluster, whose new machines have new addresses. */
 import { stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { addressScopeOf } from "@aether/core/internal/kernel/address-scope";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { Failure } from "../terminal/failure.ts";
 import { clientOf } from "./api.ts";
 import { isImported, saveContext, type Context } from "./contexts.ts";

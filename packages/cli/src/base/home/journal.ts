@@ -2,12 +2,12 @@
  * What a bootstrap has decided, written down before it acts on it: an interrupted run goes on from here with the same
  * identity. It stays as the operator's record of the cluster, and scale, start and destroy keep it true.
  */
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Provider } from "@aether/core/internal/kernel/grammar";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../terminal/failure.ts";
 
 /** The twelve steps, in order. Their names are what operators see. */

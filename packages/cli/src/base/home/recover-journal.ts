@@ -4,8 +4,8 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, syncFolder, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { LostMember } from "@aether/core/internal/cluster/cluster/recover-in-place";
+import { readIfThere, syncFolder, writeDurably } from "@aether/system/internal/durable-file";
 import type { Journal } from "./journal.ts";
 import type { ClusterFolder } from "./home.ts";
 import { exit, Failure } from "../terminal/failure.ts";

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { make as redact, type Redacted } from "effect/Redacted";
-import { errnoOf, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { replaceReferences, type ReferenceSources } from "@aether/core/internal/config/references";
+import { errnoOf, readIfThere } from "@aether/system/internal/durable-file";
 import type { Journal } from "../home/journal.ts";
 import { secretsFolder, type ClusterFolder } from "../home/home.ts";
 import { adoptRotatedSecret } from "./rotated-secret.ts";

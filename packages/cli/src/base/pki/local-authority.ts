@@ -2,9 +2,9 @@
 import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { caKeyFile, caOfKey, type ClusterCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { reissue } from "@aether/node/internal/base/pki/reissue";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { readJournal } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../terminal/failure.ts";

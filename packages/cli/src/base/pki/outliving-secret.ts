@@ -1,6 +1,6 @@
 /** The cluster secret outlives `cluster destroy`: any copy of a backup needs it, and nobody knows which copies there are. */
 import { basename } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { ClusterFolder } from "../home/home.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { adoptRotatedSecret, keepRotatedSecret, pinOfSecret, rotatedSecretName } from "./rotated-secret.ts";

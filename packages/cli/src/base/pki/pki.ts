@@ -2,11 +2,11 @@
 import { personDays } from "@aether/core/internal/kernel/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
 import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { reissue } from "@aether/node/internal/base/pki/reissue";
 import { isValidAt, checkValidity } from "@aether/node/internal/base/pki/validity";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../terminal/failure.ts";
 
 /** Paths of PEM files. */

@@ -1,7 +1,7 @@
 /** The secrets that rotations have made or replaced on this computer. Each has a file named for its CA, which stays once it was in use. */
 import { basename, dirname, join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { caPin } from "@aether/node/internal/base/pki/ca-bundle";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { secretsFolder, type ClusterFolder } from "../home/home.ts";
 import { certificateOf } from "./person.ts";
 

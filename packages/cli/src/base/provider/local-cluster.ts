@@ -4,7 +4,6 @@ import { mkdir, readdir, rename } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { agentFoldersOf } from "@aether/cloud/internal/local/layout";
-import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
 import { nodeLabels } from "@aether/cloud/internal/contract/labels";
 import { makeLocalProvider } from "@aether/cloud/internal/local";
 import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/contract/provider";
@@ -17,6 +16,7 @@ import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { refuseHalfRecovered } from "../home/recover-journal.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { isLock, takeLock } from "@aether/system/internal/lock";
 import { findDaemon } from "../bundle/find-daemon.ts";
 
 const graceMs = 15_000;

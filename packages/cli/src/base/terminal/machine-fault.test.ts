@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { makeFolder } from "@aether/cloud/internal/local/durable-file";
+import { makeFolder } from "@aether/system/internal/durable-file";
 import { describe, expect, it } from "vitest";
 import { exit } from "./failure.ts";
 import { machineFault } from "./machine-fault.ts";

@@ -1,7 +1,7 @@
 /** What the computer refuses (a full disk, a folder that may not be written, too many open files), in words and with what to do. */
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { explainMissingModule } from "@aether/node/internal/base/process/missing-module";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "./failure.ts";
 
 const faults: Readonly<Record<string, readonly [words: string, hint: string]>> = {

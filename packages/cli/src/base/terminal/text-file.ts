@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { plainLines, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
 import { decodeClearText } from "@aether/core/internal/kernel/text/sops-text";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { exit, Failure, usage, type ExitCode } from "./failure.ts";
 import { faultText, machineFault } from "./machine-fault.ts";
 

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat, utimes } from "node:fs/promises";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
-import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
+import { isLock, takeLock } from "@aether/system/internal/lock";
 import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 

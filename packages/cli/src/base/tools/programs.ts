@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { exit, Failure } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
 

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createZstdCompress, zstdCompressSync } from "node:zlib";
 import { blobOf, type BlobRef, type BundleFile } from "@aether/core/internal/bundles/format/role-index";
-import { hashFile } from "@aether/node/internal/host/hash-file";
 import { chunkBytes } from "@aether/node/internal/host/role-bundle/verified";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 

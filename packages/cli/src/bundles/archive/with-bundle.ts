@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { openBundle } from "@aether/node/internal/host/role-bundle/open";
 import type { BundleSource } from "@aether/node/internal/host/role-bundle/source";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath } from "../../base/terminal/text-file.ts";

@@ -1,10 +1,10 @@
 /** Makes the archive of one role from its spec (docs/internals/bundles/builder.md). */
 import { join, parse } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { Component, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { launcherEntry } from "@aether/node/internal/host/role-bundle/layout";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

@@ -1,7 +1,7 @@
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
 import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";

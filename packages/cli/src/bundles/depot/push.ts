@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { indexEntry } from "@aether/node/internal/host/role-bundle/layout";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

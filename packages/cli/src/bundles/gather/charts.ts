@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import { mkdir, mkdtemp, readdir, readFile } from "node:fs/promises";
 import { join, posix } from "node:path";
-import { ifMissing, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
+import { ifMissing, writeAtomically } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { dependenciesIn, listCharts, readValues } from "./chart-images.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";

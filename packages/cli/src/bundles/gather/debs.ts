@@ -1,10 +1,10 @@
 /** The component `debs`: a flat apt repository with the wanted packages and all that they depend on. */
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { ifMissing, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { ifMissing, readIfThere } from "@aether/system/internal/durable-file";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { requirePrograms, runProgram } from "../../base/tools/programs.ts";
 import { fieldOf, resolveDebs, type Archive } from "./apt.ts";

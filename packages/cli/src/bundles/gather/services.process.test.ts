@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { BundledImage } from "@aether/core/internal/bundles/components/images";
 import { makeFakeRoot, signedBundle } from "@aether/node/internal/agent/bundles/testing/fake-root";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
 import { buildExampleImage, hasRegistry, pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { makeGatherBench } from "./testing/gather-bench.ts";
 import { commitFiles, hasHelm, helmRelease, packTarball, serveFiles, toolsFolder, writeFiles } from "./testing/services.ts";
 

@@ -1,9 +1,9 @@
 /** A host on which a test types as root: a machine of the lab, or a guest. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { startProgram } from "@aether/cloud/internal/hosts/program";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { startProgram } from "@aether/system/internal/start-program";
 
 export interface Ran {
   readonly code: number;

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { startProgram } from "@aether/cloud/internal/hosts/program";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { startProgram } from "@aether/system/internal/start-program";
 import { builtCommand, compileCache } from "../../testing/built-command.ts";
 import { on, type TestHost } from "./test-host.ts";
 

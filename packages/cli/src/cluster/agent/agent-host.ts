@@ -1,12 +1,12 @@
 /** Which agent of this host a command means, and who keeps it running. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { readLockHolder } from "@aether/cloud/internal/local/lock";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { lockName, systemFolder, type AgentFolder } from "@aether/node/internal/agent/folder";
 import { AgentFault } from "@aether/node/internal/agent/host";
 import { checkedName } from "@aether/node/internal/agent/link/join-settings";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { readLockHolder } from "@aether/system/internal/lock";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

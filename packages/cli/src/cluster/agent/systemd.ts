@@ -1,9 +1,9 @@
 /** An agent as a service of systemd. */
 import { hash } from "node:crypto";
 import { chmodSync, existsSync, readFileSync, rmSync } from "node:fs";
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { systemFolder } from "@aether/node/internal/agent/folder";
-import { runToEndSync } from "@aether/node/internal/host/run-to-end";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
+import { runToEndSync } from "@aether/system/internal/run-to-end";
 import { agentUnitText } from "../../base/bundle/agent-unit.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { agentCommand, type Supervisor } from "./supervisor.ts";

@@ -1,6 +1,6 @@
 /** This computer's record of a cluster whose configuration has changed: nodes that are made from here later begin with it. */
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { isRedacted, value as reveal } from "effect/Redacted";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { clusterFolder } from "../../base/home/home.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";

@@ -4,7 +4,6 @@
  */
 import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { listFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
@@ -12,6 +11,7 @@ import { tagText } from "@aether/core/internal/workloads/artifact/names";
 import { isDesiredArtifact } from "@aether/core/internal/workloads/artifact/restore";
 import { artifacts as artifactTable } from "@aether/core/internal/workloads/artifact/state";
 import { ArtifactFolder } from "@aether/node/internal/agent/workloads/artifacts/folder";
+import { listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { viewWithMachines } from "../../base/members/lost-quorum.ts";

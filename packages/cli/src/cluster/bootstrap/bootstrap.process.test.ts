@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { isAlive } from "@aether/system/internal/process-table";
 import { afterAll, describe, expect, it } from "vitest";
-import { isAlive } from "@aether/cloud/internal/local/process-table";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { Operator } from "../../testing/operator.ts";

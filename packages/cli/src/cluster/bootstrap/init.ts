@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { basename, dirname, extname, resolve } from "node:path";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { clusterFileTemplate } from "@aether/core/internal/config/template";
 import { clusterName, type Provider } from "@aether/core/internal/kernel/grammar";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { fileDefault } from "../../base/home/home.ts";
 import { parseHostEntry } from "../hosts/placement.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { isPortFree } from "@aether/cloud/internal/local/ports";
-import { isAlive } from "@aether/cloud/internal/local/process-table";
+import { isAlive } from "@aether/system/internal/process-table";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { Operator } from "../../testing/operator.ts";

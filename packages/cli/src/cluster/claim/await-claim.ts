@@ -2,7 +2,6 @@
 import { constants, existsSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
-import { writeAtomically, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import {
   claimPort,
   claimUnit,
@@ -13,7 +12,8 @@ import {
 import { drawCode, type Claimant, type Grant } from "@aether/node/internal/bundles/claim/code";
 import { listenForClaim } from "@aether/node/internal/bundles/claim/listener";
 import { memberAgentUnit, paths as nodePaths } from "@aether/node/internal/cluster/enrollment/start-script";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
+import { writeAtomically, writeDurably } from "@aether/system/internal/durable-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { clientOf, once } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";

@@ -1,12 +1,12 @@
 /** `aether cluster claim HOST`. The private key is made here, and never leaves this computer. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { claimPort } from "@aether/core/internal/bundles/claim/management-host";
 import { withPort } from "@aether/core/internal/config/hosts-section";
 import { sendClaim, type ClaimFault } from "@aether/node/internal/bundles/claim/claimant";
 import { parseCode } from "@aether/node/internal/bundles/claim/code";
 import { makeKeyPair } from "@aether/node/internal/agent/link/keys";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { parseAccess, renderAccess } from "../../base/context/access-file.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";

@@ -1,7 +1,7 @@
 /** `aether cluster claim-code`. Each start of the service draws a code. */
 import { existsSync } from "node:fs";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { claimAddressOf, claimUnit, managementPaths } from "@aether/core/internal/bundles/claim/management-host";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";

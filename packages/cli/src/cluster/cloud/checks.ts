@@ -1,7 +1,6 @@
 /** Whether a cluster could be made in its cloud, by this person, now. Makes nothing. `cloud check` shows it, bootstrap obeys it. */
 import { endpointsFrom } from "@aether/cloud/internal/http/endpoints";
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
-import { startProgram } from "@aether/cloud/internal/hosts/program";
 import { imageOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contract/preflight";
 import type { PreflightCheck, Verdict } from "@aether/cloud/internal/contract/provider";
@@ -17,6 +16,7 @@ import { plannedMachines } from "./cloud-plan.ts";
 import { cloudProvider, cloudSeams } from "../../base/provider/cloud-provider.ts";
 import { resourcesStillToCreate } from "./create-resources.ts";
 import type { ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
+import { startProgram } from "@aether/system/internal/start-program";
 import { checkPools, checkSpot } from "./machine-checks.ts";
 import type { Processor } from "../../base/bundle/bundle-files.ts";
 

@@ -4,7 +4,6 @@
  */
 import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { make as redact } from "effect/Redacted";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { forwardedEnv } from "@aether/cloud/internal/contract/forwarded-env";
 import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
@@ -12,6 +11,7 @@ import type { CloudSettings } from "@aether/core/internal/config/cloud-settings"
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { submit } from "../provision/form.ts";

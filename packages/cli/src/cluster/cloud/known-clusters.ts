@@ -1,6 +1,6 @@
 /** Which clusters this computer knows, by journals and contexts, and which machines those that answer call their own. */
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { clientOf } from "../../base/context/api.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import { connectContext } from "../../base/context/connection.ts";

@@ -1,8 +1,8 @@
 /** A sink's copy outlives `aether cluster destroy`. It can be verified only up to its last checkpoint, and only with the cluster's CA. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { checkpointMs } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";

@@ -17,7 +17,6 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { countDoomedAgents } from "./destroy-agents.ts";
@@ -26,6 +25,7 @@ import { doomedBalancers } from "./destroy-balancers.ts";
 import { doomedChanges } from "./destroy-lost-changes.ts";
 import { doomedWork } from "./destroy-lost-work.ts";
 import { createdResourcesIn } from "@aether/core/internal/config/created-resources";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { resourceText } from "../cloud/resource-text.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */

@@ -1,5 +1,5 @@
 /** The context follows the members of a cluster in a cloud: a node that the leader has replaced has another address. */
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { readJournal } from "../../base/home/journal.ts";
 import { isImported, readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";

@@ -2,9 +2,9 @@
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { Launcher } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { isAlive, processOf } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { Operator } from "../../testing/operator.ts";
 
 const start = readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters/start.toml"), "utf8");

@@ -6,8 +6,8 @@ import { nodeOf, type Installation } from "@aether/cloud/internal/hosts/installa
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
 import { carries, clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { journalOwnerId, writeJournal, type Journal } from "../../base/home/journal.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";

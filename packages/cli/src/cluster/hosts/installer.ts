@@ -3,9 +3,7 @@ import { make as redact, type Redacted } from "effect/Redacted";
 import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
-import { plainLines } from "@aether/cloud/internal/hosts/program";
 import { writeFile } from "@aether/cloud/internal/hosts/scripts";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
@@ -19,6 +17,8 @@ import {
   withMemberAgent,
   type CloudConfig,
 } from "@aether/node/internal/cluster/enrollment/user-data";
+import { readIfThere } from "@aether/system/internal/durable-file";
+import { plainLines } from "@aether/system/internal/start-program";
 import type { Journal, JournalNode } from "../../base/home/journal.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -4,7 +4,6 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { make as redact, type Redacted, value as reveal } from "effect/Redacted";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import {
   parseClusterFile,
   redactConfiguration,
@@ -32,6 +31,7 @@ import { readTextFile } from "../../base/terminal/text-file.ts";
 import type { Journal, NodeSettings } from "../../base/home/journal.ts";
 import type { Did } from "./steps.ts";
 import { createdResourcesIn, keepCreatedResources } from "@aether/core/internal/config/created-resources";
+import { writeDurably } from "@aether/system/internal/durable-file";
 
 /** What the file asks for. */
 export interface ClusterPlan {

@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { join, dirname } from "node:path";
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { choosePorts } from "@aether/cloud/internal/local/ports";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { listFolder } from "@aether/system/internal/durable-file";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { isImported, readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -1,7 +1,6 @@
 /** For `aether cluster recover`: finds the data folder to recover from, its cluster, and what this computer knows of that cluster. */
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { makeFolder } from "@aether/cloud/internal/local/durable-file";
 import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
 import { inspectFolder, isEnvironment } from "@aether/store/internal/log/folder";
 import {
@@ -10,6 +9,7 @@ import {
   prepareRecovery,
   type RecoverFolderRequest,
 } from "@aether/node/internal/cluster/recovery/recover-folder";
+import { makeFolder } from "@aether/system/internal/durable-file";
 import { chooseAddresses } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { resolveContext } from "../../base/context/connection.ts";

@@ -3,10 +3,10 @@ import { randomUUID } from "node:crypto";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { openLog } from "@aether/store/internal/log/open";
+import { awaitEnd, isAlive, signalProcess } from "@aether/system/internal/process-table";
 import type {
   BackupsAnswer,
   EntryAnswer,

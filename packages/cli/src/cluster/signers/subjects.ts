@@ -14,8 +14,8 @@ import { isFlakeLocked, lockedFlakeHint } from "@aether/core/internal/metal/obje
 import type { InstallProfile } from "@aether/core/internal/metal/objects/objects";
 import { manifestBytesOf } from "@aether/core/internal/metal/system-artifact/manifest";
 import { bundleBytesMax, unpack } from "@aether/node/internal/cluster/upgrade/archive";
-import { hashFile } from "@aether/node/internal/host/hash-file";
 import { readReleaseSubject, releaseSubject } from "@aether/node/internal/cluster/upgrade/release-trust";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { bundleFiles, releaseOf } from "../../base/bundle/bundle-files.ts";
 import { ownBundleParts } from "../../base/bundle/bundle.ts";
 import { clientOf } from "../../base/context/api.ts";

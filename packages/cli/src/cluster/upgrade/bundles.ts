@@ -9,7 +9,7 @@ import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/releas
 import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
 import { bundleBytesMax, unpack } from "@aether/node/internal/cluster/upgrade/archive";
-import { hashFile } from "@aether/node/internal/host/hash-file";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { processors } from "../../base/bundle/bundle-files.ts";
 import { gatherBundleParts, isOwnProcessor, makeBundle, ownRelease } from "../../base/bundle/bundle.ts";
 import type { MemberView } from "../../base/members/members.ts";

@@ -3,7 +3,7 @@ import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
-import { hashFile } from "@aether/node/internal/host/hash-file";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { openDownload } from "../../base/bundle/open-download.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

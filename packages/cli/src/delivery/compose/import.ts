@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";

@@ -10,7 +10,7 @@ import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-
 import { get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { ShiftedClock } from "../../testing/shifted-clock.ts";
 import { Site } from "./testing/site.ts";
 

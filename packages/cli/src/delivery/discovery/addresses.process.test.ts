@@ -2,8 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { ServiceShown } from "@aether/core/internal/delivery/discovery/routes";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, describe, expect, it } from "vitest";
 import { Operator } from "../../testing/operator.ts";
 

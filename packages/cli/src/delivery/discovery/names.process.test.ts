@@ -2,9 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { ServiceShown } from "@aether/core/internal/delivery/discovery/routes";
 import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/internal/delivery/dns/testing/servers";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, describe, expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";

@@ -2,12 +2,12 @@
 import { createPublicKey } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import type { Issued, RequestedGrant } from "@aether/core/internal/identity/login/protocol";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { givenEndpoint } from "../../base/context/connection.ts";
 import { readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { importedFiles } from "../../base/home/home.ts";

@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import { secretFault, secretHint } from "@aether/core/internal/identity/rotation/transitions";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { clusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import {

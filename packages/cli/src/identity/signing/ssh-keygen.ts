@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath } from "../../base/terminal/text-file.ts";

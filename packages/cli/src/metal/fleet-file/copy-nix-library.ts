@@ -1,8 +1,8 @@
 /** `aether fleet nix-library FOLDER`. */
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { listFolder } from "@aether/system/internal/durable-file";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { Path } from "@aether/core/internal/config/toml/positions";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { packageRoot } from "../../base/bundle/package-root.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { unreadable } from "../../base/terminal/text-file.ts";

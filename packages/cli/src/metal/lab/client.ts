@@ -1,9 +1,9 @@
 /** How the `aether lab` commands start the lab's background process, and call the BMC that it serves. */
 import { spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { isAlive } from "@aether/cloud/internal/local/process-table";
 import { redfish } from "@aether/node/internal/fencing/devices/redfish/service";
 import { realPace, Session } from "@aether/node/internal/fencing/bmc/session";
+import { isAlive } from "@aether/system/internal/process-table";
 import { resolveContext } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

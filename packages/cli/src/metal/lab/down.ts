@@ -1,8 +1,8 @@
 /** `aether lab down`. The machines are destroyed even if they cannot be removed from the cluster. */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
+import { readIfThere } from "@aether/system/internal/durable-file";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { resolveContext } from "../../base/context/connection.ts";
 import { revokeToken, withImages } from "../image/tokens.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

@@ -1,7 +1,7 @@
 /** A lab's folder, and its machines' identities. docs/internals/metal/lab.md lists the files. */
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
-import type { ProcessId } from "@aether/cloud/internal/local/process-table";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
+import type { ProcessId } from "@aether/system/internal/process-table";
 import { clusterFolder, secretsFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 

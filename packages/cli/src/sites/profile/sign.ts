@@ -1,9 +1,9 @@
 /** `aether site profile sign`. */
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { parseSignature, splitSignatures } from "@aether/core/internal/identity/signature/sshsig";
 import { signatureLimits } from "@aether/core/internal/identity/signature/trust";
 import { profileNamespace } from "@aether/core/internal/sites/profile/file";
 import { signedForms } from "@aether/core/internal/sites/profile/signers";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";

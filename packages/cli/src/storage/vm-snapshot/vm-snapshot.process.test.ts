@@ -4,12 +4,12 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { whileHeld } from "@aether/node/internal/agent/workloads/runtime/vm/hold";
 import { askGuestAgent, askMonitor } from "@aether/node/internal/agent/workloads/runtime/vm/qmp";
 import { buildImage, canRunGuests, has, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { openTpmState } from "@aether/node/internal/agent/workloads/runtime/vm/testing/tpm-state";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Operator } from "../../testing/operator.ts";
 

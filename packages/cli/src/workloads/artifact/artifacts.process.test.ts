@@ -14,7 +14,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -24,6 +23,7 @@ import { memberSource, type MemberAccess } from "@aether/node/internal/agent/wor
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/internal/testing/small-disk";
 import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { connectContext } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";

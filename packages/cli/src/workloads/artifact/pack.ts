@@ -1,7 +1,7 @@
 import { lstatSync } from "node:fs";
 import { join } from "node:path";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
 import { packFolder, type UsePacked } from "@aether/node/internal/workloads/artifacts/pack-folder";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { throwAsFailure } from "../../base/terminal/input-fault.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";
 

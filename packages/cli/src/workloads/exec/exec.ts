@@ -1,7 +1,7 @@
 /** `aether exec` and `aether shell`. They differ in the terminal, which `shell` asks for when its own input is one. */
 import { finished } from "node:stream/promises";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
-import { runToEndSync } from "@aether/node/internal/host/run-to-end";
+import { runToEndSync } from "@aether/system/internal/run-to-end";
 import type { Run } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { findRunning } from "./instances.ts";

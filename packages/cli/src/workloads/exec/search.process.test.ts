@@ -1,8 +1,8 @@
 /** Searches of logs, typed at a cluster of three members with agents. The steps build on each other. */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";

@@ -2,10 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { MoveShown } from "@aether/core/internal/maintenance/volume-migration/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";

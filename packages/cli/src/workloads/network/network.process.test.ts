@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { canMakeLan, declareLan, dhcpClient, Lan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { Operator } from "../../testing/operator.ts";
 
 const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n';

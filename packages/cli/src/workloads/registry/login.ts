@@ -1,9 +1,9 @@
 /** Logins that `podman login` and `docker login` have stored: containers-auth.json(5). */
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { runToEnd } from "@aether/node/internal/host/run-to-end";
 import type { Login } from "@aether/node/internal/workloads/registry/client";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readTextIfThere } from "../../base/terminal/text-file.ts";
 import { canonicalHost, dockerHub, type ImageReference } from "./reference.ts";

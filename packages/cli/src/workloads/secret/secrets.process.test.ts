@@ -6,11 +6,11 @@ import { lstatSync, readdirSync, readFileSync, realpathSync, writeFileSync } fro
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { clusterFolder } from "../../base/home/home.ts";
 import { localAgentProvider } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";

@@ -4,12 +4,12 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { ArtifactFolder } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { Launcher } from "@aether/node/internal/agent/workloads/runtime/launcher";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { clusterFolder } from "../../base/home/home.ts";
 import { localAgentProvider } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";

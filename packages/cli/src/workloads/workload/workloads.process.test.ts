@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { Operator, type Ended } from "../../testing/operator.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../../fixtures");

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { lastWords, startProgram, type Program } from "../../hosts/program.ts";
+import { lastWords, startProgram, type Program } from "@aether/system/internal/start-program";
 import { containerRoot, engineScript } from "./container-hosts.ts";
 import { debianRoot } from "./debian-root.ts";
 import { addressOf, networkScript, outsiderScript, type LabMachine } from "./lab-network.ts";

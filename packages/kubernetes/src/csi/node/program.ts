@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { CsiError } from "../protocol/messages.ts";
 
 /** Without /etc/mtab, as in the image, e2fsprogs would refuse a disk that is not mounted. */
@@ -7,17 +7,15 @@ const env = { PATH: `${process.env["PATH"] ?? ""}:/usr/bin:/usr/sbin:/bin:/sbin`
 const timeout = 3_600_000;
 
 /** Rejects with the program's last words unless `isFine` holds for its exit code. Its arguments may be secret, and are not repeated. */
-export function runProgram(
+export async function runProgram(
   program: string,
   words: readonly string[],
   isFine = (code: number): boolean => code === 0,
 ): Promise<void> {
-  return new Promise((resolve, reject) => {
-    execFile(program, words, { env, timeout, maxBuffer: 16 * 2 ** 20 }, (error, stdout, stderr) => {
-      const code = error === null ? 0 : (error.code ?? error.signal);
-      const why = code === "ENOENT" ? "it is not installed" : (stderr || stdout).replaceAll(/\s+/g, " ").trim().slice(-400);
-      if (typeof code === "number" && isFine(code)) resolve();
-      else reject(new CsiError("INTERNAL", `${program} ended with ${code}: ${why}`));
-    }).stdin?.end();
-  });
+  const options = { env, timeout, maxBuffer: 16 * 2 ** 20 };
+  const { error, stdout, stderr } = await runToEnd(program, words, options, (stdin) => stdin.end());
+  const code = error === null ? 0 : (error.code ?? error.signal);
+  if (typeof code === "number" && isFine(code)) return;
+  const why = code === "ENOENT" ? "it is not installed" : (stderr || stdout).replaceAll(/\s+/g, " ").trim().slice(-400);
+  throw new CsiError("INTERNAL", `${program} ended with ${code}: ${why}`);
 }

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
+import { writeDurably } from "@aether/system/internal/durable-file";
 
 /** A file that exists stays as it is: it may be the package's, or a person has edited it. */
 export async function exemptFromNeedrestart(root: string): Promise<void> {

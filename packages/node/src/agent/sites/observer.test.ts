@@ -17,11 +17,11 @@ it("an observer's work consists of readers alone", async () => {
   const { metafile } = await build({ entryPoints, bundle: true, platform: "node", format: "esm", metafile: true, write: false });
   const files = Object.keys(metafile.inputs).filter((path) => !/core\/src\/|agent\/sites\/(?:facts\/|observer)/.test(path));
   expect(files.map((path) => path.replace(/.*node\/src\//, "")).toSorted()).toEqual([
-    "agent/monitoring/telemetry/reading.ts",
     "agent/workloads/runtime/tool.ts",
     "host/bonds.ts",
     "host/drbd.ts",
-    "host/run-to-end.ts",
+    "packages/system/src/read-or-empty.ts",
+    "packages/system/src/run-to-end.ts",
   ]);
 });
 

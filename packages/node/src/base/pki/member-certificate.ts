@@ -5,9 +5,9 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { isRefusal, readIdentity } from "./certificate-identity.ts";
 import type { ClusterCa } from "./cluster-ca.ts";
 import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configuration } from "./member-trust.ts";

@@ -7,10 +7,10 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile, rm } from "node:fs/promises";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
 import { phaseRoles, isRunning, phases, type Phase, type Side } from "@aether/core/internal/identity/rotation/transitions";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { caPin, casIn } from "./ca-bundle.ts";
 import { caKeyFile, caOfKey, deriveCaKey, type ClusterCa } from "./cluster-ca.ts";
 

@@ -13,8 +13,8 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Logins, type Terminal } from "@aether/cloud/internal/hosts/logins";
-import { startProgram, type Environment, type Program } from "@aether/cloud/internal/hosts/program";
 import type { ProvisioningRequest } from "@aether/core/internal/bundles/provisioning/routes";
+import { startProgram, type Environment, type Program } from "@aether/system/internal/start-program";
 import { PushFault } from "../push/fault.ts";
 
 export type Credentials = Pick<ProvisioningRequest, "port" | "hostKey" | "password" | "privateKey" | "passphrase">;

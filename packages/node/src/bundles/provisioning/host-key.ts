@@ -1,8 +1,8 @@
 /** Reads a host's SSH key without logging in, so that a person can confirm the key before any secret is sent. */
 import { hash } from "node:crypto";
-import { startProgram } from "@aether/cloud/internal/hosts/program";
 import { hostKeyPattern, type HostKey } from "@aether/core/internal/bundles/provisioning/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { startProgram } from "@aether/system/internal/start-program";
 
 /** In the order in which ssh prefers them. */
 const keyTypes = ["ssh-ed25519", "ecdsa-sha2-", "ssh-rsa"];

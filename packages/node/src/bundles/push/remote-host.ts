@@ -2,11 +2,11 @@
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import type { Logins } from "@aether/cloud/internal/hosts/logins";
-import { lastWords, plainLines } from "@aether/cloud/internal/hosts/program";
 import { blobOf, type BlobRef } from "@aether/core/internal/bundles/format/role-index";
 import { toHost, type Host } from "@aether/core/internal/config/hosts-settings";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { lastWords, plainLines } from "@aether/system/internal/start-program";
 import type { LauncherEvent, LauncherResult } from "../../agent/bundles/launcher/events.ts";
 import { listContents } from "../../agent/bundles/launcher/store.ts";
 import { blobEntry, folderInDepot, indexEntry, signatureEntry } from "../../host/role-bundle/layout.ts";

@@ -1,8 +1,8 @@
 /** Moves a member's backup repository to another folder, with its history. */
 import { cp, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { makeFolder } from "@aether/cloud/internal/local/durable-file";
 import { exists } from "@aether/store/internal/log/folder";
+import { makeFolder } from "@aether/system/internal/durable-file";
 
 /**
  * Renames the folder; across disks, it is copied whole before the old one is removed. Resolves false, and changes nothing, when `from` is

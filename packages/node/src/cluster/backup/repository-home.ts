@@ -5,11 +5,11 @@
 import { chmod, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
-import { makeFolder } from "@aether/cloud/internal/local/durable-file";
 import { fileFolder, wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
 import { outgoing } from "@aether/store/internal/git/remote-push";
 import { Repository } from "@aether/store/internal/git/repository";
 import { orMissing } from "@aether/store/internal/log/folder";
+import { makeFolder } from "@aether/system/internal/durable-file";
 
 export type RepositoryListing = typeof shapes.RepositoryListing.Type;
 

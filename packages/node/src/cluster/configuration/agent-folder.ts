@@ -1,6 +1,6 @@
 /** An agent's data folder on the real disk, for the daemon and for the commands of its host. */
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
-import { takeLock } from "@aether/cloud/internal/local/lock";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
+import { takeLock } from "@aether/system/internal/lock";
 import { AgentFolder } from "../../agent/folder.ts";
 
 const lockWaitMs = 1_000;

@@ -1,7 +1,7 @@
 /** What a member on a machine leaves in its state folder for the agent beside it: docs/internals/cluster/enrollment.md. Only the member writes. */
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 
 export interface MemberAgentFile {
   readonly name: string;

@@ -4,7 +4,6 @@
  */
 import { dirname, join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { routesIn } from "@aether/core/internal/config/hosts-settings";
 import { parseMemberSettings, type MemberSettings } from "@aether/core/internal/config/member-settings";
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
@@ -12,6 +11,7 @@ import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
 import type { Log } from "../../base/process/log.ts";
 import { rewriteNodeFile } from "./node-file-text.ts";
 

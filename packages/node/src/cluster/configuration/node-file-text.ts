@@ -1,8 +1,8 @@
 /** A member's `node.json` with other settings. What it says of identity, addresses and keys stays to the letter. */
 import { readFile } from "node:fs/promises";
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
 
 /** A file that a person may have written, in whatever encoding it was saved. Rejects with the system's error, or the name of the encoding. */
 export async function readText(path: string): Promise<string> {

@@ -1,7 +1,7 @@
 /** `aetherd --join FILE`: a machine that is to become a node. Waits for its provisioner once; from then on it is the node's daemon. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { exitCodes, type ExitCode } from "../../base/process/exit-codes.ts";
 import { standardLog } from "../../base/process/log.ts";
 import { parseJoinFile } from "./join-file.ts";

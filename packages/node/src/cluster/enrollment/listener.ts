@@ -11,7 +11,7 @@ import type { Server } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
 import type { Log } from "../../base/process/log.ts";
 import { makeOwnKey, type OwnKey } from "../../base/pki/self-signed.ts";
 import { createAnonymousServer, readBody } from "./anonymous-server.ts";

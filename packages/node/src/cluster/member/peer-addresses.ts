@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 
 /** A member's place: the node's name, its member id, and where it listens ("host:port"). */
 export const PeerAddress = Schema.Struct({

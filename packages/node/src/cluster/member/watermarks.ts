@@ -5,9 +5,9 @@
  * The file and the failpoints call watermarks "floors". The rule and its limits are in docs/internals/cluster/members.md.
  */
 import * as Schema from "effect/Schema";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { CoreStatus, EntryId, NodeId } from "@aether/raft/internal/types";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 
 export interface Watermark {
   readonly term: number;

@@ -2,8 +2,8 @@
 import { constants } from "node:fs";
 import { copyFile, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { exists } from "@aether/store/internal/log/folder";
+import { syncFile, syncFolder } from "@aether/system/internal/durable-file";
 
 /** The log, and the state that was derived from it. The rest of a data folder does not belong to one member id. */
 const parts = ["log", "guard", "identity.json", "state", "snap"];

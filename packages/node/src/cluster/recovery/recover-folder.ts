@@ -8,7 +8,6 @@
  */
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { syncFolder, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { registry } from "@aether/core/internal/registry";
 import { FolderBusy } from "@aether/store/internal/log/errors";
@@ -17,6 +16,7 @@ import type { FolderIdentity } from "@aether/store/internal/log/keys";
 import { type FolderLock, lockFolder } from "@aether/store/internal/log/level-db";
 import { copiedFolder } from "@aether/store/internal/recover/copied-folder";
 import { type RecoverRequest, type Recovered, recoverDisk, type Unusable } from "@aether/store/internal/recover/recover";
+import { syncFolder, writePrivateFile } from "@aether/system/internal/durable-file";
 import { openWatermarks } from "../member/watermarks.ts";
 import { writePeerAddresses } from "../member/peer-addresses.ts";
 import { copyParts } from "./copy-parts.ts";

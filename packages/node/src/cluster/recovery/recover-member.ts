@@ -3,9 +3,9 @@
  * repeated. The configuration is last, because a daemon refuses a recovered folder while it is configured for the old cluster.
  */
 import { X509Certificate } from "node:crypto";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { LostMember } from "@aether/core/internal/cluster/cluster/recover-in-place";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { MemberTrust, pathOf } from "../../base/pki/member-trust.ts";
 import type { TlsMaterial } from "../../base/pki/tls.ts";
 import { hostsOf, lifetimeDays } from "../../base/pki/validity.ts";

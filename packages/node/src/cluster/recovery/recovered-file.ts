@@ -3,8 +3,8 @@
  * moved. And a daemon that is still configured for the old cluster must not retire the new parts as foreign data.
  */
 import { join } from "node:path";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 import * as Schema from "effect/Schema";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 
 const RecoveredFile = Schema.Struct({
   state: Schema.Literals(["moving", "done"]),

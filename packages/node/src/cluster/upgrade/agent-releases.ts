@@ -1,10 +1,10 @@
 /** What a running agent does with releases: it stages one, and puts its trial on disk. */
 import { readdir, readFile } from "node:fs/promises";
 import { sep } from "node:path";
-import { ownProcess } from "@aether/cloud/internal/local/process-table";
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Trust } from "@aether/core/internal/identity/signature/trust";
 import type { AgentUpgradeOrder } from "@aether/core/internal/maintenance/agent-upgrade/order";
+import { ownProcess } from "@aether/system/internal/process-table";
 import type { AgentReleases } from "../../agent/maintenance/upgrade/ports.ts";
 import type { Contact } from "../../agent/ports.ts";
 import type { AgentPrograms } from "./agent-programs.ts";

@@ -5,12 +5,12 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
-import { readIntoHash } from "../../host/hash-file.ts";
-import { runToEnd } from "../../host/run-to-end.ts";
+import { readIfThere } from "@aether/system/internal/durable-file";
+import { readIntoHash } from "@aether/system/internal/hash-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 
 /** Ten times the size of a usual bundle. */
 export const bundleBytesMax = 512 * 1024 * 1024;

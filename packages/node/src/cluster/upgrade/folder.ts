@@ -1,12 +1,12 @@
 /** `releases/` of a data folder: the releases that a member or an agent holds, and which of them is to run. */
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
-import type { ProcessId } from "@aether/cloud/internal/local/process-table";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { isReleaseId, releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
+import type { ProcessId } from "@aether/system/internal/process-table";
 import type { Contact } from "../../agent/ports.ts";
 
 /** A release on trial. The release that ran before starts it as a child process, and goes on itself unless the child passes in time. */

@@ -3,7 +3,7 @@ import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { digestOf, type Subject } from "@aether/core/internal/identity/signature/subject";
 import { verifyTrust, type TrustQuestion } from "@aether/core/internal/identity/signature/trust";
-import { hashFile } from "../../host/hash-file.ts";
+import { hashFile } from "@aether/system/internal/hash-file";
 
 /** Rejects with the reason when the release in this folder must not run. */
 export type AdmitRelease = (folder: string, id: string) => Promise<void>;

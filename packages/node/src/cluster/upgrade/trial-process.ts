@@ -1,6 +1,6 @@
 /** A release on trial, as the child of the one before it. */
 import { spawn } from "node:child_process";
-import { readStartTime, type ProcessId } from "@aether/cloud/internal/local/process-table";
+import { readStartTime, type ProcessId } from "@aether/system/internal/process-table";
 import { complaintIn } from "./archive.ts";
 import type { CommandLine } from "../../host/own-command-line.ts";
 

@@ -1,6 +1,6 @@
 /** One trial, supervised by the release that ran before: afterwards the selection names the one that is to run. Members and agents share it. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ownProcess } from "@aether/cloud/internal/local/process-table";
+import { ownProcess } from "@aether/system/internal/process-table";
 import type { Log } from "../../base/process/log.ts";
 import type { ReleaseFolder, Selection, Trial } from "./folder.ts";
 import type { CommandLine } from "../../host/own-command-line.ts";

@@ -5,13 +5,13 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { DeadmanProcess } from "../../agent/fencing/deadman/deadman-process.ts";
 import { findFirstProcess } from "../../agent/workloads/runtime/container/docker/cgroup.ts";
 import { leaderOf, readLaunch } from "../../agent/workloads/runtime/launcher.ts";
 import { pidFile } from "../../agent/workloads/runtime/container/podman.ts";
 import { isAlive, processOf, sendSignal, signalGroup, type ProcessId } from "../../agent/workloads/runtime/processes.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
-import { textIn } from "../../agent/monitoring/telemetry/reading.ts";
 import { clock, openWork, order } from "./open-work.ts";
 
 assert.equal(hostname(), "guest", "this arms a watchdog; use npm run deadman-guest");

@@ -7,10 +7,10 @@ import { text } from "node:stream/consumers";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { waitUntil } from "../../agent/delivery/ingress/proxy-folder.ts";
 import type { Task } from "../../agent/workloads/runtime/runtime.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
-import { textIn } from "../../agent/monitoring/telemetry/reading.ts";
 import { openWork, order } from "./open-work.ts";
 
 const sh = (script: string): string => execFileSync("sh", ["-ec", script], { encoding: "utf8" });

@@ -2,10 +2,10 @@
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { Service } from "@aether/core/internal/delivery/application/state";
 import { History } from "@aether/core/internal/delivery/scaling/history";
 import { Series } from "@aether/core/internal/delivery/scaling/routes";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 
 const isSeries = Schema.is(Series);
 

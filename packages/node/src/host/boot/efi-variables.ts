@@ -1,7 +1,7 @@
 /** The firmware's boot entries, through efivarfs: UEFI specification 2.10, sections 3.1 and 10.3.5. */
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import { guidBytes, guidText, type Partition } from "../hardware/gpt.ts";
 
 export interface BootEntry {

@@ -1,8 +1,8 @@
 /** What the installer leaves for the agent, on the EFI system partition and in the system: docs/internals/metal/installer.md. */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 
 /** What {@link espFiles}.settings holds: the cluster as the agent last knew it. */
 export interface InstallerAccess {

@@ -3,10 +3,10 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { listFolder } from "@aether/system/internal/durable-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { Partition } from "../hardware/gpt.ts";
-import { runToEnd } from "../run-to-end.ts";
 
 export interface Volume {
   /** The kernel's name of the disk, such as `sda`. */

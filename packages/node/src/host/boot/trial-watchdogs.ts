@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { errnoOf, listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf, listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import { trialWatchdogsFolder } from "./generations.ts";
 
 const feederWait = { tries: 200, pauseMs: 50 };

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createZstdDecompress } from "node:zlib";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { blobOf, type BlobRef, type BundleFile } from "@aether/core/internal/bundles/format/role-index";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import type { BundleSource } from "./source.ts";
 
 /** The bytes are not those of a role bundle, or not those that its index names. Errors of the disk or the network are not this. */

@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { constants, createZstdCompress, zstdCompressSync } from "node:zlib";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import { blockBytes, systemEntries, type SystemManifest } from "@aether/core/internal/metal/system-artifact/manifest";
-import { runToEnd } from "../run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { hashBlock, pieceBytes, readPieces } from "./blocks.ts";
 
 const zstdOptions = { chunkSize: pieceBytes, params: { [constants.ZSTD_c_checksumFlag]: 1 } };

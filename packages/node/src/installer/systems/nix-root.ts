@@ -1,8 +1,8 @@
 /** Installs NixOS with plain Nix, which `aether image build --nix` puts into a root of its own. It does the work of nixos-install(8). */
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { lockFlakeWords, nixFeatures, systemInstallable } from "@aether/core/internal/metal/objects/flake";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Host } from "../../host/boot/host.ts";
 
 export const nixRootFolder = "opt/nix-root";

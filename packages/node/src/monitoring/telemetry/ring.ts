@@ -4,7 +4,7 @@
  */
 import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomically } from "@aether/system/internal/durable-file";
 import { Block, readCodes } from "./block.ts";
 
 export interface Resolution {

@@ -1,11 +1,11 @@
 /** The leader's copy of a source's repository: a bare one with a single branch, and only as much history as it needs. It is a cache. */
 import { mkdir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { GitFault, runGit, withAccess, type GitCall } from "./run-git.ts";
 
 export interface MirrorParts {

@@ -1,8 +1,8 @@
 /** Shells, commands and copies that this member has served without a leader. Each is a file until the log has it. */
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { OpenAccess } from "@aether/core/internal/workloads/exec/commands";
+import { writePrivateFile } from "@aether/system/internal/durable-file";
 
 export interface LateAccess {
   readonly workload: string;

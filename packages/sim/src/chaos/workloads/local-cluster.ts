@@ -8,16 +8,16 @@ import { builtCommand } from "@aether/cli/internal/testing/built-command";
 import { currentClient } from "@aether/cli/internal/testing/many-settings";
 import { Operator } from "@aether/cli/internal/testing/operator";
 import { makeLocalProvider } from "@aether/cloud/internal/local";
-import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { DeadmanProcess } from "@aether/node/internal/agent/fencing/deadman/deadman-process";
 import { sendSignal } from "@aether/node/internal/agent/workloads/runtime/processes";
-import { namesIn, textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
 import { agentNodeOptions, daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
+import { awaitEnd, isAlive, signalProcess } from "@aether/system/internal/process-table";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { makeStream } from "../../world/stream.ts";
 import { FeedWatcher } from "../feed-watcher.ts";
 

@@ -10,7 +10,7 @@ import { SetPool } from "@aether/core/internal/workloads/pool/commands";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { bringBack, strike } from "./faults.ts";
 import { LocalCluster, memberNames, patienceMs, type Daemon } from "./local-cluster.ts";
 import { Network } from "./network.ts";

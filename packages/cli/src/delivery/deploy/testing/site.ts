@@ -10,11 +10,11 @@ import { isFinal, type State } from "@aether/core/internal/delivery/deployment/t
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
-import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { parseProcess, type ProcessId } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Written } from "../../../base/context/api.ts";
 import { currentClient } from "../../../testing/many-settings.ts";
 import { Operator } from "../../../testing/operator.ts";

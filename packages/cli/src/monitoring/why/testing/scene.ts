@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
+import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { vi } from "vitest";
 import { Operator } from "../../../testing/operator.ts";
 import { withApi } from "../../../testing/with-api.ts";

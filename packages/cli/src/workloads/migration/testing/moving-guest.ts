@@ -5,12 +5,12 @@ import { globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { awaitEnd, readStartTime, signalProcess } from "@aether/cloud/internal/local/process-table";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { leaderOf, runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { isAlive } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { declareLan, dhcpClient, Lan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
 import { buildImage, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { listFolder } from "@aether/system/internal/durable-file";
+import { awaitEnd, readStartTime, signalProcess } from "@aether/system/internal/process-table";
 import { expect } from "vitest";
 import { Operator } from "../../../testing/operator.ts";
 

@@ -1,9 +1,9 @@
 /** The component `aether_ops`: the daemon that runs Aether OnRamp's playbooks, and the password with which they log in. */
 import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { aetherOpsSettings, daemonAccount, onrampFolder } from "@aether/core/internal/bundles/components/aether-ops";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { ifMissing, readIfThere } from "@aether/system/internal/durable-file";
 import { findOwner } from "../launcher/accounts.ts";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";

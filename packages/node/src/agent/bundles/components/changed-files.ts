@@ -5,8 +5,8 @@
 import { constants } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { makeFolder, syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
+import { makeFolder, syncFile, syncFolder } from "@aether/system/internal/durable-file";
 import type { HostChange, LauncherHost, Step } from "../launcher/component.ts";
 import { changedFolder } from "../launcher/removal.ts";
 

@@ -1,9 +1,9 @@
 /** The component `debs`: apt installs from the bundle's own repository, and the host's sources and lists stay as they are. */
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { debsSettings } from "@aether/core/internal/bundles/components/debs";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
+import { listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import type { HostChange, LauncherHost, Planner } from "../launcher/component.ts";
 import { findComponent } from "../launcher/converge.ts";
 import { LauncherFault } from "../launcher/events.ts";

@@ -1,8 +1,8 @@
 /** The component `docker`: the daemon's configuration, its unit, and who may use it. */
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { dockerSettings, type DockerSettings } from "@aether/core/internal/bundles/components/docker";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { readGroups } from "../launcher/accounts.ts";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { runChecked } from "../launcher/host.ts";

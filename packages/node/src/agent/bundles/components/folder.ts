@@ -1,8 +1,8 @@
 /** A folder that holds exactly the bundle's files. Helm and pip read all that is in theirs, so one file too many is drift too. */
 import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import type { LauncherHost, Step } from "../launcher/component.ts";
 import { listSome, planFile } from "../launcher/steps.ts";
 

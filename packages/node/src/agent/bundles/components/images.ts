@@ -2,11 +2,11 @@
 import { existsSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder, syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { imagesSettings, type BundledImage } from "@aether/core/internal/bundles/components/images";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { listFolder, syncFile, syncFolder } from "@aether/system/internal/durable-file";
 import type { HostChange, LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { runChecked } from "../launcher/host.ts";
 import { statePath } from "../launcher/state.ts";

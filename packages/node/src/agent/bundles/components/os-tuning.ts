@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { glob, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { osTuningSettings } from "@aether/core/internal/bundles/components/os-tuning";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { runChecked } from "../launcher/host.ts";

@@ -1,8 +1,8 @@
 /** How this host takes part in an RKE2 cluster: from the launcher's inputs, and from what the host already is. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { rke2Modes, rke2ServerUrl, type Rke2Mode } from "@aether/core/internal/bundles/components/rke2";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { LauncherHost } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 

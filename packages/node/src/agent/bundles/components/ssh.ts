@@ -2,8 +2,8 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { sshSettings, type SshSettings } from "@aether/core/internal/bundles/components/ssh";
+import { listFolder } from "@aether/system/internal/durable-file";
 import type { HostChange, LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { runChecked } from "../launcher/host.ts";

@@ -4,10 +4,10 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, syncFolder, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
 import { blobOf } from "@aether/core/internal/bundles/format/role-index";
 import type { SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
+import { readIfThere, syncFolder, writePrivateFile } from "@aether/system/internal/durable-file";
 import type { Call, Change, Command, DriverHost, Observed, OrderFor } from "../../maintenance/rollout/driver.ts";
 import type { StageFacts, SystemDriver, TrialTraces } from "../../maintenance/rollout/driver.ts";
 import { faultText, LauncherFault, type LauncherEvent } from "../launcher/events.ts";

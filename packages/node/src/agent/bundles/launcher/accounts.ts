@@ -1,6 +1,6 @@
 /** The host's local users and groups, from its own files. */
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere } from "@aether/system/internal/durable-file";
 
 export interface User {
   readonly name: string;

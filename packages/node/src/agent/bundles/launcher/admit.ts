@@ -1,7 +1,7 @@
 /** Whether a bundle may be used on this host: its signatures, and its place after the installed one. */
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { formatSigner, parseAllowedSigners } from "../../../host/allowed-signers.ts";
 import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { verifyIndex } from "../../../host/role-bundle/trust.ts";
 import { bundleText, LauncherFault, type Verb } from "./events.ts";

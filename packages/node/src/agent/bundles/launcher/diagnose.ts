@@ -2,9 +2,9 @@
 import { statfs } from "node:fs/promises";
 import { release } from "node:os";
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { readSigners, signersPath } from "./admit.ts";
 import { bundleText, nameBundle } from "./events.ts";
 import { formatStep } from "./format-event.ts";

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
-import { runToEnd } from "../../../host/run-to-end.ts";
+import { ifMissing } from "@aether/system/internal/durable-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { LauncherHost, RunOptions, Words } from "./component.ts";
 import { digestFile } from "./store.ts";
 

@@ -5,10 +5,10 @@
 import { randomUUID } from "node:crypto";
 import { appendFile, chmod, copyFile, link, lstat, mkdir, readlink, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, makeFolder, readIfThere, syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { componentKinds, type ComponentKind } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { ifMissing, makeFolder, readIfThere, syncFile, syncFolder } from "@aether/system/internal/durable-file";
 import type { Owner } from "./accounts.ts";
 import type { LauncherHost, Words } from "./component.ts";
 import type { PlannedStep, Verb } from "./events.ts";

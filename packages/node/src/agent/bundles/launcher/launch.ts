@@ -1,11 +1,11 @@
 /** One run of the launcher: admit, preflight, stage, plan, apply, verify, and commit or undo (docs/internals/bundles/launcher.md). */
 import { existsSync } from "node:fs";
 import { chmod } from "node:fs/promises";
-import { errnoOf, makeFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile, ComponentKind } from "@aether/core/internal/bundles/format/role-index";
 import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
 import { jsonEqual } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { errnoOf, makeFolder } from "@aether/system/internal/durable-file";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { admitSignatures, admitSuccessor, keepSigners, nothingInstalled, readSigners, signersPath } from "./admit.ts";
 import type { LauncherHost } from "./component.ts";

@@ -7,16 +7,9 @@
 import { constants } from "node:fs";
 import { copyFile, lstat, readlink, rm } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  ifMissing,
-  listFolder,
-  makeFolder,
-  readIfThere,
-  syncFile,
-  writeDurably,
-} from "@aether/cloud/internal/local/durable-file";
 import type { Component, ComponentKind, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { ifMissing, listFolder, makeFolder, readIfThere, syncFile, writeDurably } from "@aether/system/internal/durable-file";
 import type { Owner } from "./accounts.ts";
 import type { LauncherHost, OriginalFile, Step } from "./component.ts";
 import { LauncherFault } from "./events.ts";

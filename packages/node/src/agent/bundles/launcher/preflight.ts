@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { ComponentKind, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { compareVersions } from "@aether/core/internal/cluster/upgrade/versions";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { LauncherHost } from "./component.ts";
 import { LauncherFault } from "./events.ts";
 import { stateFolder, statePath } from "./state.ts";

@@ -5,8 +5,8 @@
  */
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { listFolder, makeFolder } from "@aether/cloud/internal/local/durable-file";
 import type { Component, ComponentKind } from "@aether/core/internal/bundles/format/role-index";
+import { listFolder, makeFolder } from "@aether/system/internal/durable-file";
 import type { LauncherHost, Step } from "./component.ts";
 import { converge, describeStep, plan, type Work } from "./converge.ts";
 import type { PlannedStep } from "./events.ts";

@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { lchown, lstat, open, rename, rm, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { ifMissing, syncFolder } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, syncFolder } from "@aether/system/internal/durable-file";
 import type { Owner } from "./accounts.ts";
 
 export type Content = { readonly bytes: Uint8Array | string } | { readonly copyOf: string } | { readonly linkTo: string };

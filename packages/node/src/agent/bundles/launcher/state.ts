@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing, makeFolder, readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { ifMissing, makeFolder, readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { LauncherFault, type LauncherResult, type Verb } from "./events.ts";
 import type { Inputs } from "./inputs.ts";
 

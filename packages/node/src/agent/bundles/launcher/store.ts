@@ -2,10 +2,10 @@
 import { createReadStream } from "node:fs";
 import { rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, listFolder, makeFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { hashFile } from "../../../host/hash-file.ts";
+import { ifMissing, listFolder, makeFolder, syncFolder } from "@aether/system/internal/durable-file";
+import { hashFile } from "@aether/system/internal/hash-file";
 import { BadBundle, verifiedContent } from "../../../host/role-bundle/verified.ts";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { writeSynced } from "../../../host/role-bundle/write-synced.ts";

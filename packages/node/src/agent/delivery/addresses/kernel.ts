@@ -4,9 +4,9 @@
  */
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { ProxyFolder } from "../ingress/proxy-folder.ts";
 import { failureMessage, ifNotInstalled, runTool, tolerateIf } from "../../workloads/runtime/tool.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Forward } from "./table.ts";
 
 /** Files in the run folder, whose name the table takes. They hold the path of the agent's data folder, the routed addresses and the rules. */

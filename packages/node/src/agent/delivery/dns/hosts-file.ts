@@ -1,9 +1,9 @@
 /** Short names of services stand in a task's own /etc/hosts, so they need no port 53 and resolve while the agent is down. */
 import { join } from "node:path";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainUserNamespaces, withResolver } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { writeInPlace } from "./mounted-file.ts";
 
 export const etcHosts = "/etc/hosts";

@@ -1,5 +1,5 @@
 import { closeSync, constants, fchmodSync, ftruncateSync, openSync, writeSync } from "node:fs";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 
 /** Overwrites a file and keeps its inode. Workloads have it bind-mounted, and would not see a new file that was renamed over it. */
 export function writeInPlace(path: string, text: string): void {

@@ -10,7 +10,6 @@ import { readContainerSubnets } from "../../workloads/runtime/container/engine-c
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Forwarder } from "./forwarder.ts";
 import { listen, type Answer, type Listener, type Resolver } from "./listener.ts";
@@ -27,6 +26,7 @@ import { addToLoopback, commonContainerHost, containerHost, loopbackHost, remove
 import { ScopeHosts, scopeKeyOf } from "./scope-hosts.ts";
 import type { Zone } from "./zone.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
+import { textIn } from "@aether/system/internal/read-or-empty";
 
 export interface NodeResolverOptions {
   readonly folder: AgentFolder;

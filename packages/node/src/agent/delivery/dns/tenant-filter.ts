@@ -4,7 +4,7 @@
  */
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { isConfined, tenantUids } from "../../workloads/runtime/confinement.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";

@@ -6,12 +6,12 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomicallySync } from "@aether/system/internal/durable-file";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 
 export type GroupName = "proxy" | "keepalived";
 

@@ -8,12 +8,12 @@ import { rmSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomicallySync } from "@aether/system/internal/durable-file";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { deadmanScript } from "./script.ts";
 import type { Watchdog } from "./watchdog.ts";
 

@@ -1,10 +1,10 @@
 /** Chooses the watchdog, after the kernel's watchdog/watchdog-api.rst and ABI/testing/sysfs-class-watchdog. Only the deadman feeds it. */
 import { accessSync, constants, readlinkSync, realpathSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { releaseHardwareWatchdogs, trialWatchdogs } from "../../../host/boot/trial-watchdogs.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 
 export interface Watchdog {

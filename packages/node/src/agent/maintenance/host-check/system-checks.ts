@@ -1,7 +1,7 @@
 /** The checks of a host's settings. None of them keeps a node from bidding, so the worst that they find is a warning. */
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import type { Finding } from "@aether/core/internal/maintenance/host-check/protocol";
-import { namesIn } from "../../monitoring/telemetry/reading.ts";
+import { namesIn } from "@aether/system/internal/read-or-empty";
 import { bondNames } from "../../../host/bonds.ts";
 import { confine, lackOfUnified, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { ifNotInstalled, runTool } from "../../workloads/runtime/tool.ts";

@@ -1,6 +1,6 @@
 /** How an agent reboots its host, and whether it may. */
 import { readFileSync } from "node:fs";
-import { runToEnd } from "../../../host/run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 
 export interface HostControl {
   /** Why this agent takes no such order; null if it does. */

@@ -2,7 +2,7 @@
 import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { inflateRawSync } from "node:zlib";
-import { ifMissing, listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, listFolder, readIfThere } from "@aether/system/internal/durable-file";
 
 /** Part, count, time, and whether it is compressed (the kernel's efi-pstore.c). */
 const recordName = /^dump-type0-(\d+)-\d+-(\d+)-([CD])-cfc8fc79-be2e-4ddc-97f0-9f98bfe298a0$/;

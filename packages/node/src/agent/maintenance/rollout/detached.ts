@@ -9,7 +9,7 @@ import { mkdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/system/internal/durable-file";
 import { isAlive, maskedDescriptors, processOf, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
 import type { Command } from "./driver.ts";

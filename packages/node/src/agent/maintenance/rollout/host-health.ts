@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Evidence } from "@aether/core/internal/maintenance/operation/agent-order";
 import type { Probe } from "@aether/core/internal/maintenance/rollout/protocol";
-import { runToEnd, type Ended } from "../../../host/run-to-end.ts";
+import { runToEnd, type Ended } from "@aether/system/internal/run-to-end";
 import { monotonicNowMs, readUnitProperty, restartProperties, stabilityOf } from "../../../host/unit-restarts.ts";
 import { commandEnvironment } from "./detached.ts";
 

@@ -1,8 +1,8 @@
 /** The rollout's ports on a real host. Its files are below `systems/` in the agent's data folder: docs/internals/files.md. */
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import type { System } from "@aether/core/internal/maintenance/rollout/protocol";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { hostControl, ownFacts } from "../host-control/host-control.ts";
 import type { OperationHost } from "../operation/handlers.ts";
 import { DetachedCommands } from "./detached.ts";

@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readlink, symlink } from "node:fs/promises";
 import { join } from "node:path";
-import { errnoOf, ifMissing } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf, ifMissing } from "@aether/system/internal/durable-file";
 import { livesFunction } from "../../workloads/runtime/processes.ts";
 import { DetachedCommands } from "./detached.ts";
 import type { TrialTimer } from "./ports.ts";

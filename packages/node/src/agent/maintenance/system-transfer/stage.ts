@@ -8,7 +8,6 @@ import { mkdir, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { zstdDecompress } from "node:zlib";
-import { syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import {
   blockBytes,
@@ -19,6 +18,7 @@ import {
   type SystemManifest,
   type SystemPart,
 } from "@aether/core/internal/metal/system-artifact/manifest";
+import { syncFolder } from "@aether/system/internal/durable-file";
 import { pieceBytes } from "../../../host/system-artifact/blocks.ts";
 import { readLocalPieces } from "./local-blocks.ts";
 import { PartialFile } from "./partial-file.ts";

@@ -1,8 +1,8 @@
 /** What one sink lacks of a node's logs. The logs themselves are the queue, so nothing waits in memory, and no workload waits for a sink. */
 import { access, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import { listKeptLogs, type KeptLog } from "../../workloads/logs/kept-logs.ts";
 import { readLines, type LogLine } from "../../workloads/logs/lines.ts";
 import { logName } from "../../workloads/runtime/log-format.ts";

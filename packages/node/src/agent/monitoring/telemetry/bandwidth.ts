@@ -1,7 +1,8 @@
 /** Memory traffic in bytes a second, after the kernel's Documentation/filesystems/resctrl.rst. */
 import { join } from "node:path";
 import type { Reading } from "@aether/core/internal/cluster/agent/telemetry";
-import { decimal, namesIn, within } from "./reading.ts";
+import { namesIn } from "@aether/system/internal/read-or-empty";
+import { decimal, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 
 const bytesPerSecondMax = 1e14;

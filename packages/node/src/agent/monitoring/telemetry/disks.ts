@@ -1,7 +1,8 @@
 /** Finds the file systems that store data, each once, in proc_pid_mountinfo(5), and measures their space. */
 import { join } from "node:path";
 import type { Disk } from "@aether/core/internal/cluster/agent/telemetry";
-import { decimal, label, textIn, within } from "./reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
+import { decimal, label, within } from "./reading.ts";
 import type { Sensor } from "./sensors.ts";
 
 interface Mount {

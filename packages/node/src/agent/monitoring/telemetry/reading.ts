@@ -1,27 +1,7 @@
-/** From the kernel's files to readings. Only for files that the kernel answers from memory; the others are in sensors.ts. */
-import { readdirSync, readFileSync } from "node:fs";
+/** From the text of the kernel's files to readings. */
 import type { Reading } from "@aether/core/internal/cluster/agent/telemetry";
 
 export const unknown = "unknown";
-
-/** Empty when it cannot be read. */
-export function textIn(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
-}
-
-export function namesIn(folder: string, pattern: RegExp): readonly string[] {
-  try {
-    return readdirSync(folder)
-      .filter((name) => pattern.test(name))
-      .toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1));
-  } catch {
-    return [];
-  }
-}
 
 /** NaN for anything but a decimal number: `Number` would make 0 of an empty text. */
 export const decimal = (text = ""): number => (/^-?\d{1,20}(?:\.\d{1,9})?$/.test(text) ? Number(text) : Number.NaN);

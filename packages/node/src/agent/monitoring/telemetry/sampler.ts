@@ -5,10 +5,11 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, Reading, Telemetry, Temperature, Wear } from "@aether/core/internal/cluster/agent/telemetry";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { bandwidthSensors } from "./bandwidth.ts";
 import { diskSensors } from "./disks.ts";
 import { cpuUse, parseLoad, parseMemory, parsePressure, parseStat, type CpuTicks } from "./proc.ts";
-import { decimal, label, numberOr, textIn, unknown, within } from "./reading.ts";
+import { decimal, label, numberOr, unknown, within } from "./reading.ts";
 import { Sensors, type SensorLimits } from "./sensors.ts";
 import { temperatureSensors } from "./temperatures.ts";
 import { wearSensors } from "./wear.ts";

@@ -1,7 +1,8 @@
 /** Temperatures in millidegrees, after the kernel's Documentation/hwmon/sysfs-interface.rst and ABI/testing/sysfs-class-thermal. */
 import { join } from "node:path";
 import type { Reading, Temperature } from "@aether/core/internal/cluster/agent/telemetry";
-import { decimal, label, namesIn, textIn, unknown, within } from "./reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
+import { decimal, label, unknown, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 
 interface Chip {

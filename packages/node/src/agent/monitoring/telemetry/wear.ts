@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import type { Wear } from "@aether/core/internal/cluster/agent/telemetry";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { namesIn, unknown, within } from "./reading.ts";
+import { namesIn } from "@aether/system/internal/read-or-empty";
+import { unknown, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 
 export function wearSensors(root: string): readonly Sensor<Wear>[] {

@@ -4,8 +4,8 @@
  */
 import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { listFolder, readIfThere, syncFolder, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { FlipOrder, StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import { listFolder, readIfThere, syncFolder, writeDurably } from "@aether/system/internal/durable-file";
 import type { ConfigFile } from "./note.ts";
 
 export interface BootConfig {

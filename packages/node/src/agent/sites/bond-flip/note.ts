@@ -1,7 +1,7 @@
 /** What an end keeps on its disk of its latest flip. The agent writes the first one; from then on only the trial's process writes it. */
 import { join } from "node:path";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { FlipOrder, ProbeFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 
 /** Below the agent's data folder. */
 export const flipFolder = "bond-flip";

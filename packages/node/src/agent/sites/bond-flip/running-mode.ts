@@ -6,8 +6,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import { listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import { runTool, toolEnvironment } from "../../workloads/runtime/tool.ts";
 
 /** As `ip -json address show` prints it. */

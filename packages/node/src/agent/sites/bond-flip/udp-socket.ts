@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
 import { isIPv6 } from "node:net";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf } from "@aether/system/internal/durable-file";
 import type { PeerSocket } from "./peer.ts";
 
 const reopenMs = 500;

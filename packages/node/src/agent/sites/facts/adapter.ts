@@ -10,7 +10,7 @@ import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { Tool } from "@aether/core/internal/sites/facts/events";
 import { factLimits, toolHealths } from "@aether/core/internal/sites/facts/protocol";
-import { runToEnd } from "../../../host/run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 
 export interface Adapter {

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import type { Bond, Facts, Tool } from "@aether/core/internal/sites/facts/events";
 import { factLimits, isUnknown, type FactSamples } from "@aether/core/internal/sites/facts/protocol";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { readBonds } from "../../../host/bonds.ts";
 import type { DrbdState } from "../../../host/drbd.ts";
 import type { AgentClock } from "../../ports.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { loadAdapter, readTool } from "./adapter.ts";
 import { DrbdReader } from "./drbd-reader.ts";
 import { adapterFiles, adaptersFolder, type FactPlaces } from "./places.ts";

@@ -1,7 +1,7 @@
 /** Where a node's facts come from. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { namesIn } from "../../monitoring/telemetry/reading.ts";
+import { namesIn } from "@aether/system/internal/read-or-empty";
 
 export interface FactPlaces {
   /** Holds proc and sys. */

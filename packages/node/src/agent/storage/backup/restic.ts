@@ -8,9 +8,9 @@ import { PassThrough, type Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainMissingProgram } from "../../workloads/runtime/missing-program.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { writeSparse } from "./holes.ts";
 import { faultIn, isHopeless, isLocked, isMissing, lockHolderIn, storedIn, type Stored } from "./restic-output.ts";
 

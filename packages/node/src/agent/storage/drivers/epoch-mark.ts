@@ -1,8 +1,8 @@
 /** The highest epoch that has written to a volume, kept beside its data (docs/internals/storage/volumes.md). */
 import { mkdir, open, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { syncPath } from "./epoch-mark.ts";
 import { volumeFolder } from "./folder.ts";
 

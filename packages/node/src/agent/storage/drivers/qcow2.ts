@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { exitsWithZero, failureMessage, runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { dropIncompleteBitmaps } from "../../workloads/runtime/vm/backup-bitmaps.ts";

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/storage/migration/protocol";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { isSamePlace, isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { listTravellingSnapshots, noData, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
 import { DataNotes, migrationNotes, migrationNotesFolder } from "../drivers/data-notes.ts";

@@ -6,10 +6,10 @@ import { spawn } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import { processOf, sendSignal } from "../../workloads/runtime/processes.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 
 /** The task that writes to the volume: its pid and its cgroups. */
 export type Writer = ReturnType<Launcher["locate"]>;

@@ -7,7 +7,8 @@ import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic
 import { RecentSeries, type Column } from "@aether/core/internal/kernel/recent-series";
 import type { InstanceUsage, UsageSeriesQuestion, UsageTotals } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
-import { runToEnd } from "../../../host/run-to-end.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { View } from "../../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { isConfined, tmpFolderOf } from "../runtime/confinement.ts";
@@ -17,7 +18,7 @@ import { workFolderOf } from "../runtime/work-folder.ts";
 import { processOf } from "../runtime/processes.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { parseStat } from "../../monitoring/telemetry/proc.ts";
-import { decimal, namesIn, textIn, unknown } from "../../monitoring/telemetry/reading.ts";
+import { decimal, unknown } from "../../monitoring/telemetry/reading.ts";
 import { volumesOf } from "../tasks/view.ts";
 import { bytesIn, cpuSupply, diskSupply, memorySupply, readLoad, settleReservation } from "./offer.ts";
 

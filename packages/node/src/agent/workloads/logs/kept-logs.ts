@@ -1,10 +1,10 @@
 /** The logs that a node has: those of its tasks in `tasks/`, and those of removed instances in `logs/`, each with its labels. */
 import { mkdir, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing, listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { logLabelsOf, type LogLabels } from "@aether/core/internal/workloads/logs/labels";
 import { selectsLog, type LogSelector } from "@aether/core/internal/workloads/logs/search";
+import { ifMissing, listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import { labelsName, logName } from "../runtime/log-format.ts";
 
 export const removedFolderName = "logs";

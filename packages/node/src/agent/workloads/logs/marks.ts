@@ -1,7 +1,7 @@
 /** Reads the marks of one log file, in the order of their offsets. A file of an agent before 0.7.0 has none. */
 import { constants, open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing } from "@aether/system/internal/durable-file";
 import { decodeMark, markBytes, marksPrefix, type Mark } from "../runtime/log-format.ts";
 import { read, type LogFile } from "../streams/log-reader.ts";
 

@@ -1,14 +1,14 @@
 /** A node's logs as its agent sees them: their limits, and the answers to searches. The code of both is loaded when it is first needed. */
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { logRetentionOf, type LogRetention } from "@aether/core/internal/config/log-settings";
 import type { LogSearchOrder } from "@aether/core/internal/workloads/exec/routes";
 import type { LogSelector } from "@aether/core/internal/workloads/logs/search";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { writeAtomicallySync } from "@aether/system/internal/durable-file";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Orders } from "../../ports.ts";
 import { logBytesMax, rotationName } from "../runtime/log-format.ts";
 import type { SearchClient } from "../streams/serve.ts";

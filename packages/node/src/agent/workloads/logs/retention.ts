@@ -5,8 +5,8 @@
 import type { Stats } from "node:fs";
 import { readFile, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing, listFolder } from "@aether/cloud/internal/local/durable-file";
 import type { LogRetention } from "@aether/core/internal/config/log-settings";
+import { ifMissing, listFolder } from "@aether/system/internal/durable-file";
 import { decodeMark, logName, markBytes, marksPrefix } from "../runtime/log-format.ts";
 import { listKeptLogs, type KeptLog } from "./kept-logs.ts";
 

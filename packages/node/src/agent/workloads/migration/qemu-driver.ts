@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
 import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentPorts } from "../../ports.ts";
 import { migrationNotes } from "../../storage/drivers/data-notes.ts";
 import { refuseOlder } from "../../storage/drivers/epoch-mark.ts";

@@ -16,7 +16,7 @@ import { fixedPortKey, fixedPortKeys, parsePortKey, portsOverlap } from "@aether
 import { dynamicPorts, portKey } from "@aether/core/internal/workloads/spec/needs";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Task } from "../runtime/runtime.ts";
 import type { PortHolds, PortUser } from "./port-holds.ts";
 

@@ -1,10 +1,10 @@
 /** Ends the workloads in a data folder whose agent does not run. Volumes stay. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { namesIn } from "@aether/system/internal/read-or-empty";
 import { clearAddresses } from "../../delivery/addresses/kernel.ts";
 import { clearResolverHosts } from "../../delivery/dns/resolver-hosts.ts";
 import { clearTenantFilter, isFiltered } from "../../delivery/dns/tenant-filter.ts";
-import { namesIn } from "../../monitoring/telemetry/reading.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { certificatesFile, firewalldFile, passwordsFile, type AgentFolder } from "../../folder.ts";

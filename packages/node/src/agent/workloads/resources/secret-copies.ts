@@ -4,11 +4,11 @@
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { writeAtomically } from "@aether/system/internal/durable-file";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentFolder } from "../../folder.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 
 export type Copy = ReadonlyMap<string, string>;
 

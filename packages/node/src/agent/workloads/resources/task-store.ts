@@ -2,16 +2,16 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { syncFolder, writeAtomically, writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import { logLabelsOf } from "@aether/core/internal/workloads/logs/labels";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { syncFolder, writeAtomically, writeAtomicallySync } from "@aether/system/internal/durable-file";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentFolder } from "../../folder.ts";
 import { AgentFault } from "../../host.ts";
 import { keepRemovedLog } from "../logs/kept-logs.ts";
 import { labelsName, logName } from "../runtime/log-format.ts";
 import { bootId } from "../runtime/processes.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { StoredWork, TaskRecord } from "../tasks/ports.ts";
 import { newRecord } from "../tasks/record.ts";
 import { isId } from "../tasks/view.ts";

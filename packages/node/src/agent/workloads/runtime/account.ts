@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import { withReadOnlyVolumes } from "./read-only.ts";

@@ -7,9 +7,9 @@ import { hash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
+import { runToEndSync } from "@aether/system/internal/run-to-end";
 import { processOf, sendSignal } from "./processes.ts";
-import { runToEndSync } from "../../../host/run-to-end.ts";
 
 /** 0: no limit. */
 export interface Limits {

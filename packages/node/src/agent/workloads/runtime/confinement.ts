@@ -4,7 +4,7 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { runPath } from "./launcher.ts";
 import type { Account, Task } from "./runtime.ts";
 

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { totalmem } from "node:os";
 import { limitsOf, type Sized } from "@aether/core/internal/workloads/spec/limits";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { failureMessage, runTool } from "./tool.ts";
 
 export interface Precedence {

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { killAll, pidsIn } from "./cgroups.ts";
 import { containerName, pidFile } from "./container/podman.ts";
 import { Launcher, readLaunch, leaderOf } from "./launcher.ts";

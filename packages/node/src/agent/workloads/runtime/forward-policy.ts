@@ -7,7 +7,7 @@
 import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentPorts } from "../../ports.ts";
 import { chooseEngine } from "./container/engine-choice.ts";
 import { hasOwnInterface } from "./own-interface.ts";

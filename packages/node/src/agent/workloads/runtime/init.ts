@@ -1,6 +1,6 @@
 /** `[init]` is a shell in front of the command. So it has the command's user, limits, log and signals, and outlives the agent too. */
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { fillCommand } from "./references.ts";
 import type { Task } from "./runtime.ts";
 

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, closeSync, existsSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { Launcher } from "./launcher.ts";
 import { bootId, isAlive, processOf, signalGroup, type ProcessId } from "./processes.ts";
 import type { Task } from "./runtime.ts";

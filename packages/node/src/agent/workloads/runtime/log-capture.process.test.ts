@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { readLines } from "../logs/lines.ts";
 import { Launcher, readLaunch } from "./launcher.ts";
 import { logName, rotationName } from "./log-format.ts";

@@ -2,7 +2,7 @@
 import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { canMakeUnified, unifiedPlaceOf } from "./cgroups.ts";
 import { isConfined } from "./confinement.ts";
 import { runPath } from "./launcher.ts";

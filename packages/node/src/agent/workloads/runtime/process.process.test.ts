@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync,
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { accountFor, resolveAccount, lackOfUser } from "./account.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";

@@ -5,7 +5,6 @@
  */
 import { access, chmod, chown, constants, copyFile, mkdir, stat, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { syncFile } from "@aether/cloud/internal/local/durable-file";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
@@ -25,6 +24,7 @@ import { makeFolderLink, removeFolderLink } from "./stable-paths.ts";
 import { runTool } from "./tool.ts";
 import { putInWorkFolder, workFolderOf } from "./work-folder.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { syncFile } from "@aether/system/internal/durable-file";
 import { setCpuWeight } from "./cgroups.ts";
 import { precedenceOf, protectDaemons } from "./contention.ts";
 

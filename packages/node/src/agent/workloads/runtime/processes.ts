@@ -1,7 +1,7 @@
 /** Processes as proc_pid_stat(5) describes them. */
 import { openSync } from "node:fs";
 import { realTimeNumber, type StopSignal } from "@aether/core/internal/workloads/spec/signals";
-import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 
 /** A pid with its start time. Pids are reused, but within one boot no two processes share both. */
 export interface ProcessId {

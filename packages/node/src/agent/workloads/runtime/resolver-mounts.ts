@@ -3,7 +3,7 @@ import { readlinkSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { basename } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { behindPassage, passageOf } from "./confinement.ts";
 import type { Task, TaskResolver } from "./runtime.ts";
 import { runTool } from "./tool.ts";

@@ -1,7 +1,7 @@
 /** Runs a program of the host to its end: podman, ip, lvm, zfs. */
 import type { Writable } from "node:stream";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { runToEnd } from "../../../host/run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 
 /** The message ends with the program's last words. */
 export class ToolError extends Error {

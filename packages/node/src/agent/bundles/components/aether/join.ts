@@ -1,8 +1,8 @@
 /** Joining a cluster as an agent, by `aether agent join`, which writes and starts the agent's unit. */
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { systemFolder } from "../../../folder.ts";
 import type { LauncherHost, Step } from "../../launcher/component.ts";
 import { LauncherFault } from "../../launcher/events.ts";

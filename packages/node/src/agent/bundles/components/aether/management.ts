@@ -5,7 +5,6 @@
 import { hash } from "node:crypto";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import {
   claimAddressOf,
   claimUnit,
@@ -19,6 +18,7 @@ import { clusterNameDefault, type AetherSettings } from "@aether/core/internal/b
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import type { LauncherHost, RunOptions, Step } from "../../launcher/component.ts";
 import { LauncherFault } from "../../launcher/events.ts";
 import { runChecked } from "../../launcher/host.ts";

@@ -6,8 +6,8 @@
 import { existsSync } from "node:fs";
 import { open, readFile, rename, rm, stat, statfs, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, listFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { ifMissing, listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { BootVariables } from "../../../../host/boot/efi-variables.ts";
 import { entryNames, espFiles } from "../../../../host/boot/esp.ts";
 import { findParameters, parametersText, type BootParameters, type FoundParameters } from "../../../../host/boot/generations.ts";

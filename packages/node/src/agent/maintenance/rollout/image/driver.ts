@@ -10,13 +10,13 @@
 import { existsSync } from "node:fs";
 import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { Subject } from "@aether/core/internal/identity/signature/subject";
 import { noSigners, verifyTrust, type Trust } from "@aether/core/internal/identity/signature/trust";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
 import { machineFilePath } from "@aether/core/internal/metal/install-protocol/calls";
+import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/system/internal/durable-file";
 import { installedGeneration, trialManagerFile, trialSecondsMax } from "../../../../host/boot/generations.ts";
 import { thisHost, unmountLeftovers, type Host } from "../../../../host/boot/host.ts";
 import { isOnTrial, stopTrialWatchdogs } from "../../../../host/boot/trial-watchdogs.ts";

@@ -5,7 +5,7 @@
 import { existsSync, type Stats } from "node:fs";
 import { chmod, copyFile, lchown, lstat, mkdir, readdir, readlink, realpath, rm, symlink, utimes } from "node:fs/promises";
 import { basename, dirname, join, normalize, relative } from "node:path";
-import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/system/internal/durable-file";
 import { sharedFolders } from "../../../../host/boot/generations.ts";
 import { accountFiles, mergeAccounts, type Accounts } from "./accounts.ts";
 

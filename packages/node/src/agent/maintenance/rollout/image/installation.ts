@@ -1,7 +1,7 @@
 /** How this machine was installed and booted, or why the image driver cannot manage it. */
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { machineFilePath } from "@aether/core/internal/metal/install-protocol/calls";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import type { InstalledFile } from "../../../../host/boot/esp.ts";
 import { findParameters, type FoundParameters } from "../../../../host/boot/generations.ts";
 import type { Volume } from "../../../../host/boot/host.ts";

@@ -5,8 +5,8 @@
  */
 import { mkdir, rm, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder, readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
+import { listFolder, readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { generationFiles, generationsFolder, installedGeneration, partitionMount } from "../../../../host/boot/generations.ts";
 import type { Installation } from "./installation.ts";
 

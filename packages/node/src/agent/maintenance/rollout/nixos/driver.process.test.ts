@@ -5,10 +5,10 @@ import { signedThings } from "@aether/core/internal/identity/signature/testing/k
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import { digestToSign } from "@aether/core/internal/maintenance/rollout/signed-system";
 import { lockFlakeWords, nixFeatures, systemInstallable } from "@aether/core/internal/metal/objects/flake";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { isOnTrial } from "../../../../host/boot/trial-watchdogs.ts";
 import { FakeRoot, has } from "../../../../host/hardware/testing/fake-root.ts";
-import { runToEnd } from "../../../../host/run-to-end.ts";
 import { hasNix, writeFlake, writeNixPrograms, writeScript } from "../../../../host/testing/real-nix.ts";
 import { DetachedCommands } from "../detached.ts";
 import type { Call, Command, DriverHost, OrderFor } from "../driver.ts";

@@ -7,8 +7,8 @@
 import { existsSync } from "node:fs";
 import { realpath, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { isKeptSystem } from "@aether/core/internal/maintenance/rollout/signed-system";
+import { readIfThere } from "@aether/system/internal/durable-file";
 import { keepPanicLog } from "../console.ts";
 import type { Call, Change, Command, DriverHost, Observed, OrderFor, StageFacts, SystemDriver, TrialTraces } from "../driver.ts";
 import { requireSigned } from "../require-signed.ts";

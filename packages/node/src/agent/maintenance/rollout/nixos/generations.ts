@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { mkdir, realpath, rm, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { listFolder, readIfThere, syncFolder, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
+import { listFolder, readIfThere, syncFolder, writePrivateFile } from "@aether/system/internal/durable-file";
 import type { DriverHost } from "../driver.ts";
 
 export interface Generation {

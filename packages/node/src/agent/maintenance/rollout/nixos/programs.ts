@@ -1,7 +1,7 @@
 /** The programs of a NixOS host. They come from the running system, and never from the agent's PATH. */
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { runToEnd } from "../../../../host/run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { Command, DriverHost } from "../driver.ts";
 
 const shortMs = 120_000;

@@ -7,9 +7,9 @@
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ifMissing, syncFile, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { ifMissing, syncFile, writeDurably } from "@aether/system/internal/durable-file";
 import { trialSecondsMax } from "../../../../host/boot/generations.ts";
 import { softdogParameter, stopTrialWatchdogs } from "../../../../host/boot/trial-watchdogs.ts";
 import type { DriverHost, OrderFor } from "../driver.ts";

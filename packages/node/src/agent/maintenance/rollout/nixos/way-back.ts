@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createGunzip, createZstdDecompress } from "node:zlib";
-import { listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import type { DriverHost } from "../driver.ts";
 import { programOf, runShort } from "./programs.ts";
 

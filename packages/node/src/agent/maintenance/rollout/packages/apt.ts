@@ -2,8 +2,8 @@
 import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
-import { runToEnd } from "../../../../host/run-to-end.ts";
+import { listFolder } from "@aether/system/internal/durable-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { commandEnvironment } from "../detached.ts";
 import type { Call, Command, DriverHost } from "../driver.ts";
 

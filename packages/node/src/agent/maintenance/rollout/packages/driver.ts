@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
+import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 import type { Call, Change, DriverHost, Observed, OrderFor, StageFacts, SystemDriver, TrialTraces } from "../driver.ts";
 import { requireSigned } from "../require-signed.ts";
 import { Apt, causeIn, type InstalledPackage, type Outcome } from "./apt.ts";

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { bootClock } from "../../../boot-clock.ts";
 import { AgentFolder } from "../../../folder.ts";
 import type { View } from "../../../ports.ts";

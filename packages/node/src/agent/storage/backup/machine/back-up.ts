@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { bootFilesOf } from "@aether/core/internal/storage/job/machine-files";
 import type { Consistency, VmCapture } from "@aether/core/internal/storage/job/shapes";
+import { listFolder } from "@aether/system/internal/durable-file";
 import { removeFolder } from "../../drivers/folder-content.ts";
 import { makeRepository, refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";

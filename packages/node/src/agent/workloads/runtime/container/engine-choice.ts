@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ContainerEngine, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
-import { namesIn, textIn } from "../../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { toolEnvironment } from "../tool.ts";
 import { pidFile } from "./podman.ts";
 

@@ -1,7 +1,7 @@
 /** A container's variables. They reach neither podman's command line nor its own environment, where PATH or LD_PRELOAD would act on the node. */
 import { appendFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { removeTree } from "../remove-tree.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { runTool, tolerateIf } from "../tool.ts";

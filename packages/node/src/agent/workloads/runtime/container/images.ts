@@ -8,7 +8,7 @@ import { readdir, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { loginPath, type RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
-import { namesIn, textIn } from "../../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { ImageUser, ReadLogin } from "../runtime.ts";
 import { failureMessage } from "../tool.ts";
 import type { ImageStore } from "./engine.ts";

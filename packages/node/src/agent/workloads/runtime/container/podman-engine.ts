@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Confinement, type Limits } from "../cgroups.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
 import { macAddress } from "../mac-address.ts";
@@ -21,6 +20,7 @@ import { bindOption, commonOptions, containerName, limitOptions, pidFile, podman
 import { admitPublishedPorts } from "./published-ports.ts";
 import { levelOptions } from "./selinux-level.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { precedenceOf } from "../contention.ts";
 import { bindEngineSocket } from "./engine-socket.ts";
 import { findSystemProgram, listSystemFolders } from "./system-programs.ts";

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { taskAt } from "../../private-ports/testing/rig.ts";
 import { makeRunFolder } from "../launcher.ts";
 import { PodmanRules } from "./podman-rules.ts";

@@ -2,7 +2,6 @@
  * A firewall that flushes all rules also takes podman's, and podman does not notice. Its containers then run on, but nobody reaches their
  * ports, and they reach no other node. podman-network-reload(1) is the remedy.
  */
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
@@ -11,6 +10,7 @@ import { containerName, pidFile, podman } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
 import { hasOwnInterface } from "../own-interface.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
+import { textIn } from "@aether/system/internal/read-or-empty";
 
 interface Container {
   readonly task: Task;

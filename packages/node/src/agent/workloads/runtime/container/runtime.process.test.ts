@@ -1,6 +1,6 @@
 /** The time between a container's end and its engine's, with a script in podman's place. The real engines run in the guest. */
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { dataDirOf, disposeTask, taskOf } from "../testing/task.ts";

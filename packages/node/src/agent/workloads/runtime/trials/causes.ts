@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Finding, FixStep } from "@aether/core/internal/maintenance/host-check/protocol";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { enginePrograms, packageOf, type Program } from "@aether/core/internal/config/node-programs";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { toolEnvironment } from "../tool.ts";
 import { findQemu } from "../vm/qemu-program.ts";
 import type { Feature } from "./trials.ts";

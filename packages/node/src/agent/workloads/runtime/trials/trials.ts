@@ -11,7 +11,7 @@ import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { listTriedFeatures, type triedNeeds } from "@aether/core/internal/workloads/spec/needs";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { ToolTimedOut } from "../tool.ts";

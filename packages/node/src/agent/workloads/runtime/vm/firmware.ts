@@ -2,12 +2,12 @@
 import { existsSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { firmwareFiles, firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { listFolder } from "@aether/system/internal/durable-file";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { isFile, move } from "../../../storage/drivers/folder-content.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";

@@ -2,7 +2,7 @@
 import { access, constants, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { bootId } from "../processes.ts";
 import { failureMessage, runTool, type ToolError } from "../tool.ts";
 import { bareOptions, qemu } from "./qemu-command.ts";

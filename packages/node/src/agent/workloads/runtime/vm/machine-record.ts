@@ -4,7 +4,7 @@ import {
   type MachineCpu as Cpu,
   type MachineRecord,
 } from "@aether/core/internal/workloads/placement/machine-record";
-import { runToEnd } from "../../../../host/run-to-end.ts";
+import { runToEnd } from "@aether/system/internal/run-to-end";
 import { lastWords, toolEnvironment } from "../tool.ts";
 import { resolveModel } from "./cpu-model.ts";
 import { kvmWorks } from "./kvm.ts";

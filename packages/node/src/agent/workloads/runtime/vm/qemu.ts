@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Launcher } from "../launcher.ts";
 import { withResolver } from "../resolver-mounts.ts";
 import type { Task } from "../runtime.ts";

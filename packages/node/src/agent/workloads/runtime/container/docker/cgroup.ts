@@ -5,7 +5,7 @@
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { namesIn, textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import {
   cgroupMount,
   confine,

@@ -5,7 +5,6 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
 import { lacksMemoryController, lackOfUnified, pidsIn } from "../../cgroups.ts";
 import { lastLogLines, type Launcher } from "../../launcher.ts";
 import { processOf } from "../../processes.ts";
@@ -28,6 +27,7 @@ import { hasOwnInterface } from "../../own-interface.ts";
 import { createHolder, removeHolder, startHolder } from "./holder.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
+import { textIn } from "@aether/system/internal/read-or-empty";
 
 interface Daemon {
   readonly CgroupDriver: string;

@@ -3,7 +3,7 @@
  * name is opened relative to its folder, and no link is followed.
  */
 import { constants, lstat, mkdir, open, type FileHandle } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf } from "@aether/system/internal/durable-file";
 
 export const canSetOwners = (): boolean => process.getuid?.() === 0;
 

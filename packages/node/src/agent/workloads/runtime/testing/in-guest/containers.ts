@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { buffer, text } from "node:stream/consumers";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { rewriteFile } from "../../../resources/rewrite-file.ts";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
 import { Runtimes } from "../../list.ts";
 import { runTrial } from "../../trials/run-trial.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { ProcessRuntime } from "../../process.ts";
 import { noInputs } from "../task.ts";
 import { exitOf, launch, launcher, MiB, taskNamed, untilMatch } from "./stage.ts";

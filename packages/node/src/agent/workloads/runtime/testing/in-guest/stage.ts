@@ -5,7 +5,7 @@ import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { DockerEngine } from "../../container/docker/engine.ts";
 import { dockerImages } from "../../container/docker/images.ts";
 import { Images } from "../../container/images.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { pidFile } from "../../container/podman.ts";
 import { macAddress } from "../../mac-address.ts";
 import type { Task } from "../../runtime.ts";

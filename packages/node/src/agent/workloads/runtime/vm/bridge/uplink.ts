@@ -1,7 +1,7 @@
 /** Finds or makes the bridge of a network on this node. What it makes stays until the next boot, and each step can be repeated. */
 import { hash } from "node:crypto";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
-import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { textIn } from "@aether/system/internal/read-or-empty";
 import { runTool } from "../../tool.ts";
 import { bringUp, ifInterface } from "../../vlan.ts";
 

@@ -1,7 +1,4 @@
-/**
- * Programs of this computer that the provider runs: ssh and power commands. This is cloud's one way to run a tool. `runToEnd` is a floor
- * above, and would not do: a caller here reads the output and writes to the program while it runs.
- */
+/** Runs a program, such as ssh, whose caller reads its output and writes to it while it runs. For any other, use `runToEnd`. */
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
