@@ -8,6 +8,7 @@ import type { Table, World } from "../../kernel/world.ts";
 import type { Contact, Duty } from "../member/transitions.ts";
 import type { AgentEvent, Report } from "./events.ts";
 import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
+import { levelSupports, type AgentFeature } from "../../kernel/features.ts";
 
 export interface AgentRow {
   /** SHA-256 of its public key; null while it is expected. */
@@ -150,6 +151,16 @@ const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentRetu
 
 /** The feature level that the node's agent has last reported; 0 if it never has. */
 export const agentLevelOf = (world: World, node: string): number => world.get(agents, node)?.row.report?.state.level ?? 0;
+
+/** Whether the node's agent knows the feature. False for an agent that has never reported. */
+export const agentSupports = (world: World, node: string, feature: AgentFeature): boolean =>
+  levelSupports(agentLevelOf(world, node), feature);
+
+/** Whether the agent has reported a level below the feature's. False for an agent that has never reported. */
+export function isKnownToLack(row: AgentRow | undefined, feature: AgentFeature): boolean {
+  const level = row?.report?.state.level;
+  return level !== undefined && !levelSupports(level, feature);
+}
 
 export const isObserveOnly = (world: World, node: string): boolean => {
   const row = world.get(agents, node)?.row;

@@ -4,6 +4,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { ClusterEvent, ClusterInitialised, ClusterRecovered, LogTimeRewound } from "./events.ts";
+import { levelSupports, type Feature } from "../../kernel/features.ts";
 
 export interface Refusal {
   /** What was refused and why, e.g. "connect: no certificate". */
@@ -198,5 +199,8 @@ function recovered(row: ClusterRow, event: typeof ClusterRecovered.Type): Cluste
 }
 
 export const featureLevelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
+
+/** Whether the cluster has reached the feature's level, so that every member knows the feature. */
+export const supports = (world: World, feature: Feature): boolean => levelSupports(featureLevelOf(world), feature);
 
 export const timesAheadOf = (world: World): readonly TimesAhead[] => theCluster(world)?.row.timesAhead ?? [];
