@@ -1,7 +1,7 @@
 import { availableParallelism, tmpdir } from "node:os";
 import { defineConfig } from "vitest/config";
-import { memoryFolder } from "./scratch.ts";
-import { useTools } from "./tools/environment.ts";
+import { memoryFolder } from "./scripts/vitest/scratch.ts";
+import { useTools } from "./scripts/tools/environment.ts";
 
 useTools();
 

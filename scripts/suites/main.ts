@@ -4,7 +4,7 @@ import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { setup as build } from "../build-first.ts";
+import { setup as build } from "../vitest/build-first.ts";
 import { isOnPath, useTools } from "../tools/environment.ts";
 import { costs, listParts, makeJobs, type Job } from "./jobs.ts";
 import { readRatios, readRecord, recordResults, writeRatios } from "./record.ts";
