@@ -83,7 +83,7 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
   const findParts = async (signal: AbortSignal) => {
     const place = { project: await project(signal), region };
     const networkProject = projectOf(toResourcePath(place, options.machine.networks[0] ?? ""));
-    return { ...session, ...place, networkProject, client: session.compute, catalog, clock, times };
+    return { ...session, ...place, networkProject, client: session.compute, api, catalog, clock, times };
   };
   return {
     name: "gcp",

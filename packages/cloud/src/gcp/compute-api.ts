@@ -51,6 +51,8 @@ export interface Place {
 export interface ComputeApi {
   /** All that carry the labels, in every zone. Fails rather than give a part of our region. */
   readonly instances: (labels: Labels, signal: AbortSignal) => Promise<readonly GcpInstance[]>;
+  /** Those of the whole project, whoever has made them. */
+  readonly allInstances: (signal: AbortSignal) => Promise<readonly GcpInstance[]>;
   readonly instance: (at: Place, signal: AbortSignal) => Promise<GcpInstance>;
   /** `requestId` is an idempotency key: a request that repeats one is not carried out again, and gets the first one's operation. */
   readonly insert: (
@@ -145,13 +147,17 @@ export function makeComputeApi(parts: ComputeApiParts): ComputeApi {
     allPages(op, (token) =>
       get(op, `/aggregated/${kind}`, reader, signal, [["filter", filter], ...paging(pageSize, token), partial]),
     );
+  const listOp = "list instances";
+  const listInstances = async (filter: string, signal: AbortSignal) => {
+    const pages = await aggregated(listOp, "instances", filter, read.instances, signal);
+    return wholeScopes(listOp, region, pages).flatMap(({ instances = [] }) => instances);
+  };
   return {
+    allInstances: (signal) => listInstances("", signal),
     instances: async (labels, signal) => {
-      const op = "list instances";
-      const pages = await aggregated(op, "instances", formatLabelFilter(labels), read.instances, signal);
-      const all = wholeScopes(op, region, pages).flatMap(({ instances = [] }) => instances);
+      const all = await listInstances(formatLabelFilter(labels), signal);
       if (all.some((instance) => instance.labels === undefined))
-        throw fault({ _tag: "Protocol", op, message: "an instance that was found by its labels has none" });
+        throw fault({ _tag: "Protocol", op: listOp, message: "an instance that was found by its labels has none" });
       // Filter again here: if Google read the filter differently, somebody else's instances must not pass as ours.
       return all.filter((instance) => carries(instance.labels ?? {}, labels));
     },

@@ -93,6 +93,22 @@ describe("the identity that Aether makes", () => {
     expect(await runPromise(leader.compute.delete(id))).toBe("deleted");
   });
 
+  it("cannot touch a machine of a cluster whose name begins with its own", async () => {
+    const { leader } = await startLeader();
+    const { instance } = await order(world.provider, "staging-n1");
+    world.clock.advance(60_000);
+    expect(await runPromise(flip(leader.compute.delete(instance.id)))).toMatchObject(forbidden);
+  });
+
+  it("is refused if its role would cover a stranger's machine", async () => {
+    await order(world.provider, "db");
+    for (const stranger of world.fake.machines.all.values()) stranger.labels = {};
+    world.clock.advance(60_000);
+    const refusal = await runPromise(flip(infrastructureOf(world.provider).ensureIdentity!(request)));
+    expect(refusal.message).toContain("would cover the instance conform-db");
+    expect(world.fake.iam.roles.size).toBe(0);
+  });
+
   it("cannot change itself, take another identity, or change another cluster's firewall", async () => {
     const { leader } = await startLeader();
     const { ensureIdentity, ensureFirewall } = infrastructureOf(leader);

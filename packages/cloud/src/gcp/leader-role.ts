@@ -44,17 +44,33 @@ export const leaderPermissions: readonly string[] = Object.entries(verbsByKind).
  * leader could put its SSH key on any machine of the project. Google allows 12 logical operators in one condition.
  */
 export function leaderCondition(owner: Labels) {
-  const machinePrefix = `${owner[labelKeys.cluster] ?? ""}-`;
   const objectPrefix = `${resourceName(owner)}-`;
   const clauses = [
-    hasPrefix("Instance", "instances", machinePrefix),
-    hasPrefix("Disk", "disks", machinePrefix),
-    hasPrefix("Firewall", "firewalls", objectPrefix),
-    hasPrefix("ForwardingRule", "forwardingRules", objectPrefix),
-    hasPrefix("BackendService", "backendServices", objectPrefix),
+    forType("Instance", namesNode("instances", machinePrefix(owner))),
+    forType("Disk", namesNode("disks", machinePrefix(owner))),
+    forType("Firewall", hasPrefix("firewalls", objectPrefix)),
+    forType("ForwardingRule", hasPrefix("forwardingRules", objectPrefix)),
+    forType("BackendService", hasPrefix("backendServices", objectPrefix)),
   ];
   return { title: resourceName(owner), expression: clauses.join(" && ") };
 }
 
-const hasPrefix = (type: string, collection: string, prefix: string): string =>
-  `(resource.type != 'compute.googleapis.com/${type}' || resource.name.extract('/${collection}/{name}').startsWith('${prefix}'))`;
+/** Whether {@link leaderCondition} admits an instance of this name. */
+export function coversInstance(owner: Labels, name: string): boolean {
+  const prefix = machinePrefix(owner);
+  return name.startsWith(prefix) && name.slice(prefix.length).indexOf("-") <= 0;
+}
+
+const machinePrefix = (owner: Labels): string => `${owner[labelKeys.cluster] ?? ""}-`;
+
+const forType = (type: string, demand: string): string => `(resource.type != 'compute.googleapis.com/${type}' || ${demand})`;
+
+const hasPrefix = (collection: string, prefix: string): string =>
+  `resource.name.extract('/${collection}/{name}').startsWith('${prefix}')`;
+
+/**
+ * The names that Aether gives to nodes have no hyphen, which keeps the cluster `shop` from `shop-staging-n1`. `extract` gives an empty text
+ * where the template's suffix does not follow (Google's attribute reference for IAM Conditions).
+ */
+const namesNode = (collection: string, prefix: string): string =>
+  `(${hasPrefix(collection, prefix)} && resource.name.extract('/${collection}/${prefix}{word}-') == '')`;

@@ -13,12 +13,16 @@ import type { ApiClient } from "../http/api-client.ts";
 import { ignoreBody, jsonBody, jsonReader } from "../http/json.ts";
 import type { Method } from "../http/transport.ts";
 import { grant, revokeRole, type PolicyHolder } from "./iam-policy.ts";
-import { leaderCondition, leaderPermissions } from "./leader-role.ts";
+import { coversInstance, leaderCondition, leaderPermissions } from "./leader-role.ts";
 import { isMadeMeanwhile, type ObjectParts } from "./objects.ts";
 import { belongsTo, demandOwner, describeOwner, ownerOf } from "./ownership.ts";
 import { allPages } from "./paging.ts";
+import { labelKeys } from "../contract/labels.ts";
+import type { ComputeApi } from "./compute-api.ts";
+import { fault } from "./failure.ts";
 
 export interface IdentityParts extends ObjectParts {
+  readonly api: Pick<ComputeApi, "allInstances">;
   readonly iam: ApiClient;
   readonly resourcemanager: ApiClient;
 }
@@ -44,6 +48,7 @@ const isStaleRead = (error: CloudError): boolean =>
   isMadeMeanwhile(error) || error._tag === "NotFound" || (error._tag === "Invalid" && error.message.includes("does not exist"));
 
 export async function ensureServiceAccount(parts: IdentityParts, owner: Labels, signal: AbortSignal): Promise<CloudResource> {
+  await refuseForeignInstances(parts, owner, signal);
   const { role, account, email } = namesOf(parts, owner);
   const members = [`serviceAccount:${email}`];
   let isAccountNew = false;
@@ -62,6 +67,17 @@ export async function ensureServiceAccount(parts: IdentityParts, owner: Labels, 
     );
   });
   return asResource(parts, owner);
+}
+
+/** The role goes by names, so it would let the members log in to a stranger's machine that is named like theirs, and delete it. */
+async function refuseForeignInstances({ api }: IdentityParts, owner: Labels, signal: AbortSignal): Promise<void> {
+  const covered = (await api.allInstances(signal)).filter(({ name }) => coversInstance(owner, name));
+  const foreign = covered.find(({ labels }) => labels?.[labelKeys.cluster] !== owner[labelKeys.cluster]);
+  if (foreign === undefined) return;
+  const message =
+    `its role would cover the instance ${foreign.name}, which is not the cluster's; ` +
+    "give the cluster another name or its own project, or set [gcp] service_account";
+  throw fault({ _tag: "Auth", kind: "forbidden", op: "create an identity", message });
 }
 
 export async function listServiceAccounts(

@@ -319,7 +319,7 @@ export class FakeGcp implements VendorFake {
   /** `(labels.k = "v") (labels.l = "w")`, ANDed. */
   #filtered(filter: string): readonly rows.FakeVm[] {
     const parts = [...filter.matchAll(/\(labels\.([a-z0-9_-]+) = "([a-z0-9_-]+)"\)( |$)/g)];
-    if (parts.map(([whole]) => whole).join("") !== filter || parts.length === 0) {
+    if (parts.map(([whole]) => whole).join("") !== filter) {
       throw new Refused(400, "invalid", `Invalid value for field 'filter': '${filter}'.`);
     }
     return [...this.machines.all.values()].filter(({ labels }) => parts.every(([, key = "", value]) => labels[key] === value));

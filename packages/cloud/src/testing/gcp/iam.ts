@@ -155,8 +155,10 @@ export class FakeIam {
 
 const etagOf = ({ revision }: FakePolicy): string => Buffer.from(`policy ${revision}`).toString("base64");
 
-/** The fake understands one form of condition: the names in a collection must have a prefix. */
+/** The fake understands two demands of a condition: the names in a collection have a prefix, and no word with a hyphen follows it. */
 function isMet(expression: string, resource: string): boolean {
+  const emptyWords = [...expression.matchAll(/extract\('([^']+)\{word\}-'\) == ''/g)];
+  if (emptyWords.some(([, prefix = ""]) => /^[^-]+-/.test(resource.split(prefix)[1] ?? ""))) return false;
   const clauses = [...expression.matchAll(/extract\('(\/\w+\/)\{name\}'\)\.startsWith\('([^']+)'\)/g)];
   return clauses.every(([, collection = "", prefix = ""]) => resource.split(collection)[1]?.startsWith(prefix) ?? true);
 }
