@@ -142,6 +142,7 @@ async function carryOut(
   const balancer = asked.plan.cloud === null ? null : await import("./load-balancer.ts");
   const a = { ...asked, plan: (await balancer?.prepareLoadBalancer(asked, cluster)) ?? asked.plan };
   const { shell, plan } = a;
+  await balancer?.grantTargetGroup(a, cluster.configuration);
   await openPortOfNewNetwork(a, cluster.configuration);
   const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {

@@ -29,6 +29,7 @@ import {
 import { readRoutings } from "../../delivery/deploy/targets.ts";
 import { readEntrances } from "../../delivery/ingress/entrances.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
 
 /** The members make the same check, but only once the load balancer exists and is billed. */
 export async function checkNewLoadBalancer({ plan: { configuration }, connection: { api }, shell }: Applying): Promise<void> {
@@ -66,6 +67,18 @@ export async function prepareLoadBalancer(
   shell.err(`created the ${resourceText(balancer)}; point your DNS records at it\n`);
   shell.err("it is billed until you apply create_load_balancer = false, also if this command fails\n");
   return { ...plan, configuration: withCreatedResources(plan.configuration, withResource(created, balancer)) };
+}
+
+/** The role that Aether has created at AWS names the target group of `[cloud] load_balancer`, and the leader cannot change its own role. */
+export async function grantTargetGroup({ plan, shell, say: report }: Applying, inForce: unknown): Promise<void> {
+  const created = createdResourcesIn(plan.configuration);
+  if (plan.cloud?.provider !== "aws" || created?.identity === undefined) return;
+  const { loadBalancer } = plan.cloud;
+  if (loadBalancer === null || loadBalancer === parseCloudSettings(inForce)?.loadBalancer) return;
+  report("letting the leader change the target group");
+  await provider(
+    ensureResource("identity", { name: plan.name, id: created.cluster_id, configuration: plan.configuration }, shell),
+  );
 }
 
 export async function deleteUnwantedLoadBalancer({ plan, shell, say: report }: Applying): Promise<void> {
