@@ -240,7 +240,10 @@ class Planner {
     if (contact !== "suspected" && contact !== "lost") return null;
     if (!recordsDeletions(this.#world)) return this.#healAgent(row);
     if (contact === "lost" && this.#isProvenDeleted(row)) return gone(row, deletedAtVendor);
-    return this.#healAgent(row) ?? this.#poll(row, silentAgentPollMs(this.#world) * this.#pace);
+    const everyMs = silentAgentPollMs(this.#world) * this.#pace;
+    // All lookups fall due at multiples of the interval, so that they can share a list.
+    const lastPollAt = this.#observationOf(row)?.at ?? 0;
+    return this.#healAgent(row) ?? this.#poll(row, everyMs - (lastPollAt % everyMs));
   }
 
   #healAgent(row: CloudInstanceRow): Act | null {

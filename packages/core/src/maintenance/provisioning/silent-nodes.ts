@@ -10,11 +10,20 @@ export const recordsDeletions = (world: World): boolean => featureLevelOf(world)
 
 /** Together with the 30 s between two absences, this finds a deletion within a minute. */
 export const silentPollMs = 20_000;
-/** Many silent agents together cost 900 lookups an hour, a quarter of Hetzner's rate limit. */
-const pollMsPerAgent = 4_000;
+/** Silent agents together cost 900 calls an hour, a quarter of Hetzner's rate limit. */
+const pollMsPerCall = 4_000;
+/** The smallest page of a vendor's list, which is Hetzner's. */
+const machinesPerPage = 50;
+
+const countLost = (world: World): number => world.countBy(agents, "contact", "lost");
+const countPages = (world: World): number => Math.ceil(world.countBy(cloudInstances, "state", "enrolled") / machinesPerPage);
+
+/** Whether one list of all machines serves the lost agents, because a lookup for each would be too slow and cost more. */
+export const pollsByList = (world: World): boolean =>
+  countLost(world) > Math.max(countPages(world), silentPollMs / pollMsPerCall);
 
 export const silentAgentPollMs = (world: World): number =>
-  Math.max(silentPollMs, world.countBy(agents, "contact", "lost") * pollMsPerAgent);
+  Math.max(silentPollMs, Math.min(countLost(world), countPages(world)) * pollMsPerCall);
 
 /**
  * The vendor's id of a machine that must exist, because its member is heard. Credentials of another project find no machine at all, so

@@ -43,6 +43,8 @@ export interface CallParts {
   readonly isAwake: (address: string) => Promise<boolean>;
   /** The id of another machine, which surely exists; null if there is none. */
   readonly witnessFor?: (node: string) => string | null;
+  /** The machine as a list has just shown it. Without one, it is looked up by itself. */
+  readonly findListed?: (call: CallById, signal: AbortSignal) => Promise<Instance | undefined>;
   /** Where to dial for an address that the provider shows. */
   readonly dialAt: (address: string) => string;
 }
@@ -108,6 +110,8 @@ const sawNothing = ({ instance }: CallById): Outcome => ({ ...nothing, observati
  * network between the two is cut. Its machine then stays.
  */
 async function observeInstance(p: CallParts, call: Extract<Call, { call: "look" }>, signal: AbortSignal): Promise<Outcome> {
+  const listed = call.dial === true ? undefined : await p.findListed?.(call, signal);
+  if (listed !== undefined) return saw(listed);
   const asked = await ask(p.compute.get(idOf(call)), signal);
   if (!asked.ok || call.dial !== true || asked.value.state !== "running" || asked.value.address === "")
     return outcomeOf(asked, call, saw);

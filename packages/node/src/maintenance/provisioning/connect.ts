@@ -26,6 +26,7 @@ import { digestOwnProgram } from "./program-archive.ts";
 import { createdResourceTasks } from "./created-resources.ts";
 import { publicAddressScan } from "./public-addresses.ts";
 import { findWitness } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
+import { shareList } from "./shared-list.ts";
 
 export interface ConnectParts extends CloudRequest {
   readonly configuration: NodeFile;
@@ -82,7 +83,18 @@ function createCloud(p: ConnectParts, settings: CloudSettings, provider: CloudPr
   const hasOtherPlace = placesBeside(world, places);
   const isAwake = async (address: string) => (await probeAddress(address, cluster.id)).is === "member";
   const witnessFor = (node: string) => findWitness(world, node);
-  const parts = { compute: provider.compute, joins, enrol: enroll, seeds, dialAt, hasOtherPlace, isAwake, witnessFor };
+  const findListed = shareList({ cluster: cluster.name, world, compute: provider.compute, now });
+  const parts = {
+    compute: provider.compute,
+    joins,
+    enrol: enroll,
+    seeds,
+    dialAt,
+    hasOtherPlace,
+    isAwake,
+    witnessFor,
+    findListed,
+  };
   const balancing = {
     cluster: cluster.name,
     provider: settings.provider,

@@ -7,7 +7,7 @@ import { VolumeCopied, VolumeReplicaAssigned } from "@aether/core/internal/stora
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { fail } from "effect/Effect";
 import { describe, expect, it } from "vitest";
-import type { FleetWorld } from "./testing/fleet-world.ts";
+import { cluster, type FleetWorld } from "./testing/fleet-world.ts";
 import { servedFleet } from "./testing/served-fleet.ts";
 import { hetzner, nodesAt, settle, vendors } from "./testing/vendors.ts";
 
@@ -110,4 +110,21 @@ it("below feature level 8 an agent's row stays as a leader of 0.7.0 expects it",
   recordContact("a1", "lost");
   await pass(120);
   expect(fleet.rowOf("a1")?.state).toBe("enrolled");
+});
+
+it("among twenty lost agents, a deletion is found within a minute, without a lookup of the others", async () => {
+  const { fleet, leader, pass } = await servedFleet();
+  const names = Array.from({ length: 20 }, (_, at) => `a${at + 1}`);
+  fleet.submitAs({ type: "ScaleAgents", id: cluster.name, count: names.length });
+  await settle(fleet, leader, 20);
+  for (const name of names.slice(1)) expect(fleet.joinAgent(name)).toBe(true);
+  await settle(fleet, leader, 2);
+  fleet.submitAs({ type: "RecordAgentContact", id: "a1", contact: "lost", names, asOf: fleet.world.index });
+  const lookedUp = new Set<string>();
+  const counting = misledLeader(fleet, (id) => void lookedUp.add(id));
+  await pass(45, counting);
+  expect(lookedUp.size).toBe(0);
+  fleet.vendor.destroy("a7");
+  await pass(60, counting);
+  expect(names.filter((name) => fleet.rowOf(name)?.state === "gone")).toEqual(["a7"]);
 });

@@ -26,6 +26,7 @@ import type { Cloud, PeriodicTask } from "../executor.ts";
 import { offerProgram, withJoinVersion } from "../join-version.ts";
 import { SteppedLeader } from "./stepped-leader.ts";
 import { findWitness } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
+import { shareList } from "../shared-list.ts";
 
 /** What a vendor's fake shows of itself. */
 export interface Vendor {
@@ -137,7 +138,8 @@ export class FleetWorld {
     const hasOtherPlace = placesBeside(world, this.settings);
     const isAwake = (): Promise<boolean> => Promise.resolve(this.isAwake);
     const witnessFor = (node: string) => findWitness(world, node);
-    const parts = { compute, joins, enrol: this.#enrol, seeds: () => [], dialAt, hasOtherPlace, isAwake, witnessFor };
+    const findListed = shareList({ cluster: cluster.name, world, compute, now: () => vendor.clock.now() });
+    const parts = { compute, joins, enrol: this.#enrol, seeds: () => [], dialAt, hasOtherPlace, isAwake, witnessFor, findListed };
     const cloud: Cloud = {
       settings: this.settings,
       specDigest: (who) => specDigest(joins.specOf(who)),
