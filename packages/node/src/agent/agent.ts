@@ -25,6 +25,7 @@ import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
 import { changedThings, dialAddresses, emptyView, fallbackAddresses, nextView, deriveOrders, ownView } from "./link/view.ts";
 import { assignmentsOf } from "./workloads/tasks/view.ts";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -173,6 +174,7 @@ export class Agent {
       states = {},
       watchdog,
       drbd,
+      lacksRestic,
       hasFacts,
       promotions = [],
       poolFaults = [],
@@ -208,6 +210,7 @@ export class Agent {
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),
       ...(this.#featureLevel >= 7 && volumeUsage.length > 0 && { volumeUsage }),
       ...(this.#featureLevel >= 7 && logSinks.length > 0 && { logSinks }),
+      ...(levelSupports(this.#featureLevel, "resticOfCopies") && drbd !== undefined && lacksRestic && { lacksRestic }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;

@@ -67,7 +67,10 @@ export interface Contact {
 export interface Work {
   obey(orders: Orders): void;
   /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
-  observe(): Pick<Report, "watchdog" | "drbd" | "hasFacts" | "promotions" | "poolFaults" | "volumeUsage" | "logSinks"> & {
+  observe(): Pick<
+    Report,
+    "watchdog" | "drbd" | "lacksRestic" | "hasFacts" | "promotions" | "poolFaults" | "volumeUsage" | "logSinks"
+  > & {
     readonly running: readonly string[];
     readonly states: Readonly<Record<string, unknown>>;
   };

@@ -81,6 +81,8 @@ export const Report = Schema.Struct({
   hasFacts: Schema.optionalKey(Schema.Boolean),
   /** From level 6 on, if it can keep DRBD volumes: the address at which it replicates, and the version of its kernel's module. */
   drbd: Schema.optionalKey(Schema.Struct({ address: IpAddress, version: text(32) })),
+  /** From level 8 on, beside `drbd`. Other nodes say this in their bids, but a DRBD copy is planned without an auction. */
+  lacksRestic: Schema.optionalKey(Schema.Literal(true)),
   /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
   promotions: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),

@@ -6,19 +6,30 @@ import { DrbdCopyAdopted, DrbdCopyMarked, DrbdCopyReported } from "../../storage
 import { volumes } from "../../storage/volume/state.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
-import { GiB } from "../../workloads/spec/testing/specs.ts";
+import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
 import { replicationUpgrade } from "./kind.ts";
 import { planUpgrade } from "./plan.ts";
+import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
+import { WorkloadDeclared } from "../../workloads/workload/events.ts";
 
 /** An upgrade of till.0.data on a2 is planned. */
-function planned() {
+function planned(withoutRestic?: string) {
   const bench = new MigrationBench();
   const bind = (id: string): void =>
     bench.apply([VolumeBound.of(id, { node: "a2", driver: "drbd", sizeBytes: GiB, tenant: "shop" }), VolumeUsed.of(id, {})]);
   for (const name of nodeNames) {
     const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
     const drbd = { address: `10.0.0.${name[1]}`, version: "8.4.11" };
-    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, drbd };
+    const state = {
+      version: "0.6.0",
+      level: 6,
+      running: 0,
+      strays: [],
+      refused: [],
+      obeys: null,
+      drbd,
+      ...(name === withoutRestic && { lacksRestic: true }),
+    };
     bench.try({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
   }
   bench.try({ type: "SetTenant", id: "shop", tenant: { vlan: null, quota: { diskBytes: 2 * GiB } } });
@@ -81,4 +92,15 @@ it("does not return to a volume that has got its new copy and lost another", () 
   // As if the plan had counted on a further copy, whose node has left since.
   context.spec = { ...context.spec, copies: 3 };
   expect(add()).toEqual({ is: "beginning", events: [] });
+});
+
+it("prefers a node that can back the volume up, and warns of a chosen one that cannot", () => {
+  const { bench, context } = planned("a1");
+  expect(context.spec.volumes).toMatchObject([{ to: ["a1"] }]);
+  const backup = { ...defaultBackupPolicy, repository: { location: "/backups", password: "${secrets:restic}" } };
+  bench.apply([WorkloadDeclared.of("till", { spec: specOf({ backup }) })]);
+  expect(planUpgrade(bench.world, { copies: 2 })).toMatchObject({ spec: { volumes: [{ to: ["a3"] }] } });
+  expect(planUpgrade(bench.world, { copies: 2, to: ["a1"] })).toMatchObject({
+    notes: expect.arrayContaining([expect.stringContaining("a1 lacks restic")]),
+  });
 });

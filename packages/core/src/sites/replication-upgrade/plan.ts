@@ -17,6 +17,7 @@ import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { thresholdsOf } from "../profile/state.ts";
 import { volumesMax, type PlannedVolume, type UpgradeRequest, type UpgradeSpec } from "./spec.ts";
+import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
 
 export interface UpgradePlan {
   readonly spec: UpgradeSpec;
@@ -61,7 +62,7 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
     request;
   return {
     spec: { copies, limits: { bytesPerSecond, maxLatencyMs }, volumes: planned },
-    notes: listNotes(world, ids.length, copies),
+    notes: [...listNotes(world, ids.length, copies), ...planned.flatMap((volume) => listBackupNotes(world, volume))],
   };
 }
 
@@ -85,6 +86,16 @@ function listNotes(world: World, count: number, copies: number): readonly string
       : []),
   ];
 }
+
+/** A copy's node takes the volume's backups once it is the primary. */
+const cannotBackUp = (world: World, volume: string, node: string): boolean =>
+  world.get(agents, node)?.row.report?.state.lacksRestic === true &&
+  listBackupNeeds(specOfVolume(world, volume) ?? {}).length > 0;
+
+const listBackupNotes = (world: World, { id, to }: PlannedVolume): readonly string[] =>
+  to
+    .filter((node) => cannotBackUp(world, id, node))
+    .map((node) => `${node} lacks restic, so ${id} gets no backup after a failover; first: aether node check ${node} --fix`);
 
 function volumeRefusal(world: World, volume: Volume, copies: number): Rejection | null {
   const { id, row } = volume;
@@ -136,7 +147,7 @@ export function whyNotPeer(world: World, { id, row }: Volume, node: string, copi
   return `${node} cannot run its workload (${why})`;
 }
 
-/** Another failure domain first, then by name: the plan must not change while people approve it. */
+/** Nodes that can back the volume up first, then another failure domain, then by name: the plan must not change while people approve it. */
 function choosePeers(world: World, volume: Volume, { copies, to }: UpgradeRequest): readonly string[] | Rejection {
   const { id, row } = volume;
   const domainOf = (node: string) => findCandidate(world, node)?.profile.labels["failure-domain"];
@@ -148,7 +159,9 @@ function choosePeers(world: World, volume: Volume, { copies, to }: UpgradeReques
   );
   const needed = copies - copiesOf(row);
   const isNear = (node: string): number => Number(domainOf(node) === domainOf(row.node));
-  if (fit.length >= needed) return fit.toSorted((a, b) => isNear(a) - isNear(b)).slice(0, needed);
+  const lacksBackups = (node: string): number => Number(cannotBackUp(world, id, node));
+  if (fit.length >= needed)
+    return fit.toSorted((a, b) => lacksBackups(a) - lacksBackups(b) || isNear(a) - isNear(b)).slice(0, needed);
   const reasons = unfit.slice(0, 3).map((node) => `; ${whyNotPeer(world, volume, node, copies)}`);
   return reject(
     "conflict",

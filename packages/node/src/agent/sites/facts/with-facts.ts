@@ -7,6 +7,7 @@ import { hasFacts, type FactPlaces } from "./places.ts";
 
 export interface FactsOptions extends FactPlaces, Pick<AgentPorts, "clock" | "log"> {
   readonly node: string;
+  readonly hasProgram?: (program: string) => boolean;
   readonly onChange: () => void;
 }
 
@@ -17,6 +18,8 @@ export class WithFacts implements Work {
   readonly #inner: Work;
   readonly #options: FactsOptions;
   #hasFacts: boolean;
+  /** Checked only on a host with facts, as each with DRBD is. */
+  #lacksRestic = false;
   #collector: Collector | null = null;
   /** What the view asks a report to quote. */
   #contact: number | undefined;
@@ -39,7 +42,7 @@ export class WithFacts implements Work {
     const inner = this.#inner.observe();
     const contact = this.#contact;
     const facts = this.#collector?.facts ?? null;
-    const observed = { ...inner, hasFacts: this.#hasFacts };
+    const observed = { ...inner, hasFacts: this.#hasFacts, ...(this.#lacksRestic && { lacksRestic: this.#lacksRestic }) };
     if (contact === undefined || facts === null) return observed;
     return { ...observed, states: { ...inner.states, [factsInView.key(this.#options.node)]: { contact, facts } } };
   }
@@ -54,10 +57,12 @@ export class WithFacts implements Work {
     const { clock, log, onChange } = this.#options;
     const had = this.#hasFacts;
     this.#hasFacts = hasFacts(this.#options);
+    const lackedRestic = this.#lacksRestic;
+    this.#lacksRestic = this.#hasFacts && this.#options.hasProgram?.("restic") === false;
     try {
       if (this.#hasFacts) this.#collector ??= new (await import("./collector.ts")).Collector(this.#options, clock);
       if (this.#isClosed) return;
-      if (this.#collector?.tick() === true || had !== this.#hasFacts) onChange();
+      if (this.#collector?.tick() === true || had !== this.#hasFacts || lackedRestic !== this.#lacksRestic) onChange();
     } catch (error) {
       log.warn("facts-not-read", { why: errorText(error) });
     }
