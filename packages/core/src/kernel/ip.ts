@@ -49,3 +49,9 @@ export const isInSubnet = (ip: Ip | null, subnet: Subnet): boolean =>
 
 export const subnetsOverlap = (a: Subnet | null, b: Subnet | null): boolean =>
   a !== null && b !== null && (isInSubnet(a, b) || isInSubnet(b, a));
+
+/** An address counts as the subnet that has only that address. */
+export function parseIpOrSubnet(text: string): Subnet | null {
+  const ip = parseIp(text);
+  return ip === null ? parseSubnet(text) : { ...ip, prefix: ip.bits };
+}

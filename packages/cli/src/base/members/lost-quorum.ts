@@ -33,6 +33,9 @@ type AdviceFacts = Pick<ClusterView, "name" | "quorum"> & {
 };
 
 const vendorMs = 5_000;
+/** A command that retries or watches asks the vendor only this often, to spare its rate limit. */
+const listEveryMs = 10_000;
+const recentLists = new WeakMap<Connection, { readonly until: number; readonly list: ReturnType<typeof listMemberMachines> }>();
 
 export const nodeOfInstance = ({ labels, name }: Instance): string => labels[labelKeys.node] ?? name;
 export const adviceText = ({ summary, next }: QuorumAdvice): string => `${summary}; ${next.when}: ${next.command}`;
@@ -48,7 +51,7 @@ export async function viewWithMachines(first: ClusterView, connection: Connectio
     return { view: first, advice: { deleted: [], isLost: true, summary: "a recovery was interrupted", next } };
   }
   if (first.otherCluster === true) return { view: first, advice: null };
-  const machines = await listMemberMachines(journal, shell);
+  const machines = await listRecently(connection, journal, shell);
   const known = connection.context.endpoints;
   const found = (machines ?? []).flatMap(({ dial }) => (dial === null || known.includes(dial) ? [] : [dial]));
   const context = { ...connection.context, endpoints: [...known, ...found] };
@@ -119,4 +122,12 @@ async function listMemberMachines(journal: Journal, shell: Here) {
     if (error instanceof Failure || signal.aborted) return null;
     throw error;
   }
+}
+
+function listRecently(connection: Connection, journal: Journal, shell: Here) {
+  const recent = recentLists.get(connection);
+  if (recent !== undefined && performance.now() < recent.until) return recent.list;
+  const list = listMemberMachines(journal, shell);
+  recentLists.set(connection, { until: performance.now() + listEveryMs, list });
+  return list;
 }

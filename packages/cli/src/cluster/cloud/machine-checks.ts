@@ -73,7 +73,8 @@ async function checkMachines({ cluster, settings, count, runningSize }: WantedMa
   // This call fails without credentials. A preflight would report their lack as a fault of the machines.
   await provider(cloud.compute.list(clusterLabels(cluster)));
   const checks = await provider(cloud.preflight);
-  if (runningSize === undefined) return checks;
+  const isSameSize = runningSize === settings.instanceType && settings.otherInstanceTypes.length === 0;
+  if (runningSize === undefined || isSameSize) return checks;
   const running = { ...settings, instanceType: runningSize, otherInstanceTypes: [] };
   return [...checks, ...compareProcessors(await provider(cloudProvider(cluster, running, shell).preflight), checks)];
 }

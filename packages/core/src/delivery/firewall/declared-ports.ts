@@ -7,7 +7,7 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import type { CloudSettings } from "../../config/cloud-settings.ts";
 import { memberRolesIn } from "../../config/member-roles.ts";
 import { networkSectionIn, networkSettingsIn } from "../../config/network-settings.ts";
-import { ipText, parseIp, parseSubnet } from "../../kernel/ip.ts";
+import { ipText, parseIpOrSubnet } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { publishedPortsOf } from "../../workloads/spec/private-ports.ts";
@@ -96,8 +96,7 @@ function portsOfAllowedSources(configuration: unknown): readonly OpenPort[] {
 
 /** Vendors take a subnet only by its first address, and no bare address. */
 function toCidr(source: string): readonly string[] {
-  const ip = parseIp(source);
-  const subnet = ip === null ? parseSubnet(source) : { ...ip, prefix: ip.bits };
+  const subnet = parseIpOrSubnet(source);
   return subnet === null ? [] : [`${ipText(subnet)}/${subnet.prefix}`];
 }
 

@@ -4,7 +4,7 @@
  */
 import { createdResourcesIn, hidesVisitorAddresses } from "../../config/created-resources.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { parseIp, parseSubnet, subnetsOverlap, type Subnet } from "../../kernel/ip.ts";
+import { parseIpOrSubnet, subnetsOverlap } from "../../kernel/ip.ts";
 
 /** Networks whose addresses get more than other visitors. */
 export interface AddressList {
@@ -41,9 +41,9 @@ export const trustedByEntrance = (node: string, settings: { readonly trustedProx
 export function hiddenVisitorRefusal(configuration: unknown, lists: readonly AddressList[]): Rejection | undefined {
   if (!hidesVisitorAddresses(configuration)) return undefined;
   // Without a private network, the balancer connects from its public address.
-  const sources = privateRanges.concat(createdResourcesIn(configuration)?.load_balancer_address ?? []).map(toSubnet);
+  const sources = privateRanges.concat(createdResourcesIn(configuration)?.load_balancer_address ?? []).map(parseIpOrSubnet);
   for (const { clause, networks } of lists) {
-    const network = networks.find((one) => sources.some((source) => subnetsOverlap(source, toSubnet(one))));
+    const network = networks.find((one) => sources.some((source) => subnetsOverlap(source, parseIpOrSubnet(one))));
     if (network === undefined) continue;
     const message = `${clause} ${network}, which could mean everybody: Hetzner's load balancer hides each visitor's address behind its own`;
     return reject("conflict", message, `do without that network (a route can have password_secret), or ${ownBalancerHint}`);
@@ -61,9 +61,4 @@ export function hiddenVisitorWarnings(configuration: unknown, lists: readonly Ad
         `${clause} only some addresses, and so admits nobody through the load balancer, which hides them at Hetzner; ` +
         `let those visitors use an entrance's own address, or ${ownBalancerHint}`,
     );
-}
-
-function toSubnet(network: string): Subnet | null {
-  const ip = parseIp(network);
-  return ip === null ? parseSubnet(network) : { ...ip, prefix: ip.bits };
 }
