@@ -19,11 +19,15 @@ it("the file of cluster init gets all that a cluster needs, and nothing that is 
 });
 
 it("what the file names is not created", () => {
-  expect(createdFor("hetzner", "# firewalls =", "firewalls =")).toBe("");
+  expect(createdFor("hetzner", "# firewalls =", "firewalls =")).toBe("network");
   expect(createdFor("aws", "# instance_profile =", "instance_profile =")).toBe("firewall");
   expect(createdFor("azure", "# vnet =", "vnet =")).toBe("firewall identity");
 });
 
 it("the machines of an earlier release's file gain no rights at the vendor", () => {
   expect(createdFor("aws", "\ncreate_identity = true", "")).toBe("firewall");
+});
+
+it("the servers of an earlier release's file keep to their public addresses", () => {
+  expect(createdFor("hetzner", "\ncreate_network = true", "")).toBe("firewall");
 });

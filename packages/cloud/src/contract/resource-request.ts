@@ -21,8 +21,8 @@ export const hasLeaderCredentials = (settings: CloudSettings): boolean =>
   settings.nodeCredentials === "forward" || machinesOf(settings).some(({ identity }) => identity !== undefined);
 
 function lacksNetwork({ provider, hetzner, azure }: CloudSettings): boolean {
-  // Hetzner's firewalls cannot name other servers. So Aether's firewall comes with a private network, which no firewall filters.
-  if (provider === "hetzner") return hetzner.network === undefined && hetzner.firewalls.length === 0;
+  // Nodes in a network advertise private addresses, which an agent of 0.7.0 outside Hetzner cannot use. So the file must ask for one.
+  if (provider === "hetzner") return hetzner.network === undefined && hetzner.create_network === true;
   return provider === "azure" && azure.vnet === undefined && azure.subnet === undefined;
 }
 

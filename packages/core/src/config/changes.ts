@@ -37,6 +37,7 @@ const ofKey: Readonly<Record<string, Change>> = {
       "every certificate is signed by the key that is computed from it; name the one in force, or run `aether cluster rotate-secret`",
   },
   "local.member_agents": "now",
+  "hetzner.create_network": { never: "only bootstrap creates one, because the members keep their addresses" },
   "aws.profile": "now",
   "aws.account": "now",
   "gcp.project": { never: "the members' machines are in it" },

@@ -135,6 +135,13 @@ export const cloud = struct({
     "Who may log in. hetzner: names of keys in the project; aws: one key pair (or `[aws] key_name`); gcp: `user:` and a public " +
       "key; azure: public keys.",
   ),
+  agent_login: key(
+    optional(truth),
+    "true",
+    "false",
+    "Whether agents' new machines get the login of `aether node ssh`, as members' do. Their workloads then cannot reach the vendor's " +
+      "metadata service, which holds the machine's host key.",
+  ),
   heal_after: key(
     defaulted(checked("text", Schema.String, healFits, "off, or a duration from 10s to 7d"), "off"),
     '"10m"',
@@ -209,8 +216,14 @@ export const hetzner = struct({
   network: key(
     optionalText(idPattern, idRule),
     '"4711"',
-    "one that Aether creates",
+    "that of `create_network`; without that, nodes use their public addresses",
     "An existing private network for traffic between nodes.",
+  ),
+  create_network: key(
+    optional(truth),
+    "true",
+    "false",
+    "Whether bootstrap creates a private network, unless `network` names one.",
   ),
   firewalls: key(
     list(idPattern, idRule),

@@ -30,6 +30,7 @@ export interface CloudSettings {
   readonly nodePort: number;
   readonly publicIp: boolean;
   readonly sshKeys: readonly string[];
+  readonly agentLogin?: true;
   /** Null: lost nodes are not replaced. */
   readonly healAfterMs: number | null;
   /** How nodes authenticate to the vendor: by the machine's own identity, or with the operator's credentials, stored on each. */
@@ -75,6 +76,7 @@ export function toCloudSettings(file: CloudSections): CloudSettings | null {
     nodePort: file.cloud.node_port,
     publicIp: file.cloud.public_ip,
     sshKeys: file.cloud.ssh_keys,
+    ...(file.cloud.agent_login === true && { agentLogin: true }),
     healAfterMs: heal === "off" ? null : parseDuration(heal),
     nodeCredentials: credentials ?? (provider === "hetzner" ? "forward" : "identity"),
     ...(file.cloud.create_identity === true && { createIdentity: true }),
@@ -106,6 +108,7 @@ export function storedSections(settings: CloudSettings): Readonly<Record<string,
     node_port: settings.nodePort,
     public_ip: settings.publicIp,
     ssh_keys: settings.sshKeys,
+    ...(settings.agentLogin && { agent_login: true }),
     heal_after: healAfterMs === null ? "off" : durationText(healAfterMs),
     node_credentials: settings.nodeCredentials,
     ...(settings.createIdentity && { create_identity: true }),

@@ -88,7 +88,8 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
       : {
           "cloud.region": providerExamples[provider]["region"] ?? "",
           "cloud.instance_type": providerExamples[provider]["instance_type"] ?? "",
-          ...(provider !== "hetzner" && { "cloud.create_identity": "true" }),
+          "cloud.agent_login": "true",
+          ...(provider === "hetzner" ? { "hetzner.create_network": "true" } : { "cloud.create_identity": "true" }),
         }),
   };
   const wanted = [...sections.values()].filter(

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { labelKeys } from "@aether/cloud/internal/contract/labels";
+import { byRole, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { Logins } from "@aether/cloud/internal/hosts/logins";
@@ -84,9 +84,11 @@ export function requireLogin({ host, instance }: CloudHost): string {
       `the machine of ${host.name} is ${instance.state}, and has no address`,
       "aether cluster start",
     );
+  const isMember = byRole([instance]).members.length > 0;
+  const cause = isMember ? "a release before 0.8.0 made it" : "it was made without [cloud] agent_login = true";
   throw new Failure(
     exit.rejected,
-    `the machine of ${host.name} has no login for Aether, because a release before 0.8.0 made it`,
+    `the machine of ${host.name} has no login for Aether, because ${cause}`,
     `log in with a key of [cloud] ssh_keys, or give the node a new machine: aether node replace ${host.name}`,
   );
 }

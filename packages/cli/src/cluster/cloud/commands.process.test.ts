@@ -238,8 +238,8 @@ describe("cluster destroy in a cloud", () => {
     await bootstrapInVain(there);
     // Several may have been deleted by the time a kill is felt, so how often it is killed is not known: at least once.
     const signals: (NodeJS.Signals | null)[] = [];
-    // Three machines, the firewall and the network.
-    const deletes = 5;
+    // Three machines and the firewall.
+    const deletes = 4;
     while (signals.length < deletes + 2 && signals.at(-1) !== null) {
       doomed = there.begin("cluster", "destroy", "prod", "--yes");
       const ended = await doomed.ended;

@@ -43,6 +43,7 @@ it("the dry run shows the disks and the load balancer with their cost", async ()
 
 it("--rollback leaves nothing, a further run creates it again, and orphans finds it once the journal is lost", async () => {
   await open(() => hetzner(deaf));
+  editFile("[raft]", "[hetzner]\ncreate_network = true\n\n[raft]");
   askForBalancer();
   expectExit(await stage.bootstrap("--timeout", "1s", "--rollback"), exit.notReady);
   expect(leftovers()).toBe("");
@@ -97,4 +98,15 @@ it("the leader makes firewall and load balancer follow the entrances, and only f
   expectExit(await stage.run("cluster", "destroy", "--yes"), exit.done);
   expect(leftovers()).toBe("");
   expect(stage.vendor.violations()).toEqual([]);
+});
+
+it("the role that Aether has created at AWS follows load_balancer", async () => {
+  const atAws = await CloudStage.open("prod", 1, aws);
+  stage = atAws;
+  editFile('\n[aws]\ninstance_profile = "aether-node"', "create_identity = true");
+  expectExit(await stage.bootstrap(), exit.done);
+  editFile("[cloud]\n", '[cloud]\nload_balancer = "own-group"\n');
+  expectExit(await stage.run("cluster", "apply", stage.operator.file, "--yes"), exit.done);
+  const policies = [...atAws.vendor.fake.iam.roles.values()].flatMap((role) => [...role.policies.values()]);
+  expect(policies.join()).toContain("targetgroup/own-group/");
 });

@@ -31,6 +31,7 @@ it(
     const { file, release } = await makeTestBundle(folder, version);
     expectExit(await run("cluster", "upgrade", "--to", file), 0);
     expectExit(await run("cluster", "upgrade", "--finalize"), 0);
+    writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "[cloud]\nagent_login = true\n"));
     expectExit(await run("cluster", "apply", operator.file, "--yes"), 0);
     expectExit(await run("cluster", "scale", "--agents", "1", "--timeout", "60s"), 0);
     expect((await run("node", "ssh", "a1", "--", "cat", "/opt/aether/release.json")).stdout).toContain(release.id);

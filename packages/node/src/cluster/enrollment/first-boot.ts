@@ -18,13 +18,18 @@ export interface CloudCluster {
 export interface FirstBoot {
   readonly role: "member" | "agent";
   readonly hasAgent: boolean;
-  readonly login: CloudConfig;
+  readonly login?: CloudConfig;
   /** Installs and starts aetherd. */
   readonly node: CloudConfig;
 }
 
-export function firstBootConfig({ role, hasAgent, login, node }: FirstBoot, cloud: CloudCluster | undefined): CloudConfig {
-  const guarded = role === "agent" ? inOrder(denyMetadata, node) : node;
+const noLogin: CloudConfig = { write_files: [], runcmd: [] };
+
+export function firstBootConfig(
+  { role, hasAgent, login = noLogin, node }: FirstBoot,
+  cloud: CloudCluster | undefined,
+): CloudConfig {
+  const guarded = role === "agent" && login !== noLogin ? inOrder(denyMetadata, node) : node;
   const checked = withNodeCheck(hasAgent ? guarded : withNeedrestartException(guarded));
   if (cloud === undefined) return inOrder(login, checked);
   return inOrder(serverSetupFor(cloud.settings), login, withPackages(checked, wantedPackagesIn(cloud.configuration, role), role));

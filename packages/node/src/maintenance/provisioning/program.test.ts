@@ -14,7 +14,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { deriveCa } from "../../base/pki/cluster-ca.ts";
-import { makeJoins } from "../../cluster/enrollment/joins.ts";
+import { makeJoins, type JoinsGiven } from "../../cluster/enrollment/joins.ts";
 import { startScript } from "../../cluster/enrollment/start-script.ts";
 import { ask } from "../../cluster/provider/ask.ts";
 import { digestProgram, packProgram } from "./program-archive.ts";
@@ -41,9 +41,9 @@ function installRelease(daemon: string): string {
 }
 
 /** A cluster whose leader runs the release "first", and has written the intent for the machine of a1. */
-async function wantAgent(level = 8) {
+async function wantAgent(level = 8, settings: JoinsGiven["settings"] = { ...given.settings, agentLogin: true }) {
   const vendor = hetzner(1);
-  const world = new FleetWorld(vendor, await makeJoins(given), {
+  const world = new FleetWorld(vendor, await makeJoins({ ...given, settings }), {
     zones: ["fsn1"],
     sizes: [vendor.machine.size],
     healAfterMs: null,
@@ -152,4 +152,11 @@ it("machines without a login have the specs that 0.7.0 gave them", async () => {
 it("an agent's workloads are kept from the user data, which has the host key", async () => {
   const { spec } = await wantAgent();
   expect(reveal(spec.userData)).toMatch(/aetherd\.service\.d[^}]*AETHER_WORKLOAD_DENY=169\.254\.169\.254/);
+});
+
+it("without agent_login, workloads keep the metadata service, and it has no host key for them", async () => {
+  const { spec, path } = await wantAgent(8, given.settings);
+  expect(reveal(spec.userData)).not.toMatch(/AETHER_WORKLOAD_DENY|PRIVATE KEY/);
+  expect(spec.labels).not.toHaveProperty("aether-host-key");
+  expect(path).not.toBe("");
 });
