@@ -2,6 +2,7 @@
 import { dirname, join } from "node:path";
 import { domainOrder, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
+import { noBareLevelsRule } from "./feature-levels.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
@@ -304,6 +305,7 @@ export default {
     "no-old-exports": noOldExportsRule,
     "one-http-client": oneHttpClientRule,
     "no-copies": noCopiesRule,
+    "no-bare-levels": noBareLevelsRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
     "one-value-a-statement": oneValueAStatementRule,

@@ -29,6 +29,24 @@ const statements = (count: number): string => "step();\n".repeat(count);
 const comments = (count: number): string => "// A reason.\n/**\n * Another reason.\n */\n".repeat(count);
 
 const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
+  "aether(no-bare-levels)": [
+    { title: "refuses a number for the cluster", source: "use(featureLevelOf(world) < 2);", complaint: "compared with a number" },
+    {
+      title: "refuses a number for an agent",
+      source: "use(8 <= (report?.state.level ?? 0));",
+      complaint: "compared with a number",
+    },
+    {
+      title: "refuses a number in a command",
+      source: "export const isNew = (await readFeatureLevel(api)) >= 8;",
+      complaint: "compared with a number",
+    },
+    { title: "refuses an event's level", source: "use(level < events.LockTaken.level);", complaint: "an event's level" },
+    { title: "refuses a constant", source: "const locksLevel = 8;", complaint: "holds a level" },
+    { title: "refuses a name with a level", source: "use(level8Keys);", complaint: "named after a level" },
+    { title: "accepts a feature's name", source: 'use(levelSupports(level, "locks"));' },
+    { title: "accepts the level of an alert", source: "use(breach.level === 2);" },
+  ],
   "aether(one-value-a-statement)": [
     { title: "refuses a packed declaration", source: "const [low, high] = [1, 2];", complaint: "one statement for each" },
     { title: "refuses a packed assignment", source: "[low, high] = [high, low];", complaint: "one statement for each" },

@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
   if (id !== undefined && !Schema.is(ObjectId)(id))
     throw usage(`${JSON.stringify(id)} is not KIND/NAME`, "for example workload/web or application/shop; for all: --to DIR");
   const read = (connection: Connection) => readExport(connection, id, { passwordsApart: folder !== undefined });
-  const { files, faults } = await withFeature("exports of all kinds", call, shell, read, 6);
+  const { files, faults } = await withFeature("exports of all kinds", call, shell, read, "applyAllKinds");
   if (folder === undefined) printResult(call, shell, { files }, files.map(({ text }) => text.trimEnd()).join("\n"));
   else {
     await writeFiles(homePath(folder), files);

@@ -25,7 +25,7 @@ const columns: readonly Column<OwnedObject>[] = [
 
 export const list: Run = async (call, shell) => {
   const route = listRoute("owners", "list", "objects", ({ object }) => object);
-  const { index, items } = await withFeature("owners", call, shell, ({ api }) => allItems(api, route), 6);
+  const { index, items } = await withFeature("owners", call, shell, ({ api }) => allItems(api, route), "applyAllKinds");
   const objects = items.filter(({ drift }) => drift !== null || !call.switched("drifted"));
   const none = call.switched("drifted")
     ? "no object has drifted"
@@ -40,7 +40,13 @@ export const remove: Run = async (call, shell) => {
   if (!Schema.is(ObjectId)(object)) throw usage(`${JSON.stringify(object)} is not KIND/NAME`, "see: aether fleet owner list");
   await confirm(shell, `anybody may then change ${object}, until its owner applies it again`, call.switched("yes"));
   const { kind, name } = parseId(object);
-  const { index } = await withFeature("owners", call, shell, ({ api }) => clientOf(api).owners.remove(kind, name, once()), 6);
+  const { index } = await withFeature(
+    "owners",
+    call,
+    shell,
+    ({ api }) => clientOf(api).owners.remove(kind, name, once()),
+    "applyAllKinds",
+  );
   printResult(call, shell, { object, index }, `${object} has no owner any more`);
   return exit.done;
 };

@@ -14,7 +14,7 @@ import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
-import { readFeatureLevel, requireFeatureLevel } from "../base/context/require-feature-level.ts";
+import { clusterSupports, requireFeature } from "../base/context/require-feature-level.ts";
 import { withFeature } from "../base/context/with-feature.ts";
 import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
@@ -85,14 +85,14 @@ export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: C
     call,
     shell,
     async (connection) => {
-      if ((await readFeatureLevel(connection.api)) >= 6) return await use(connection);
+      if (await clusterSupports(connection.api, "applyAllKinds")) return await use(connection);
       throw new Failure(
         exit.rejected,
         "one plan for all kinds of file needs feature level 6, and this cluster is below it",
         "see: aether cluster upgrade --help; until then give each file to its own command (docs/concepts/files.md)",
       );
     },
-    6,
+    "applyAllKinds",
   );
 
 /** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
@@ -102,7 +102,7 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
   await requireCopies(connection.api, applicationsIn(request.objects));
   // A leader of 0.6.0 would drop the key, and start the renamed service empty.
   if (request.objects.some(({ spec }) => isRecord(spec) && "renames" in spec))
-    await requireFeatureLevel(connection.api, 7, "renamed_from");
+    await requireFeature(connection.api, "renames", "renamed_from");
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
   const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
   const uploads = [

@@ -17,9 +17,6 @@ export interface CreatedResources {
   readonly load_balancer_address?: string;
 }
 
-/** From this level on, the leader keeps the firewall's ports and the load balancer's ports and targets current. */
-export const createdResourcesFeatureLevel = 8;
-
 type Section = Readonly<Record<string, unknown>>;
 
 interface Stored extends Partial<Readonly<Record<CloudName, Section>>> {

@@ -21,7 +21,6 @@ export interface LogRetention {
 }
 
 export const logDefaults = { size: "20MiB", removedAge: "7d", removedSize: "256MiB" } as const;
-export const logsFeatureLevel = 7;
 
 export const logSectionIn = (configuration: unknown): LogSection =>
   (configuration as { readonly logs?: LogSection } | null | undefined)?.logs ?? {};

@@ -11,9 +11,6 @@ type Stored = {
   readonly members?: Partial<MemberRoles>;
 } | null;
 
-/** The feature level at which members know the section. */
-export const memberRolesFeatureLevel = 6;
-
 const hasOlderKey = (stored: Stored): boolean => stored?.cloud?.provider === "local" && stored.local?.member_agents === true;
 
 /** What is not stored is off: clusters of before 0.6.0 have no such section. */

@@ -32,9 +32,6 @@ export const networkDefaults = {
 
 type Stored = { readonly network?: NetworkSection } | null | undefined;
 
-/** The feature level at which members and agents know the section. */
-export const networkFeatureLevel = 7;
-
 export const networkSectionIn = (configuration: unknown): NetworkSection => (configuration as Stored)?.network ?? {};
 
 /** Undefined while the private network is off. */

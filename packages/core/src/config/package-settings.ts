@@ -18,7 +18,6 @@ export interface WantedPackages {
 
 type Stored = { readonly cloud?: PackageKeys & { readonly provider?: string } } | null | undefined;
 
-export const packagesFeatureLevel = 8;
 export const packageKeyNames: readonly string[] = ["cloud.standard_packages", "cloud.packages"];
 export const noPackages: WantedPackages = { network: "none", standard: false, further: [] };
 

@@ -7,8 +7,6 @@ import type { CloudSettings } from "./cloud-settings.ts";
 export type MachinePool = typeof pools.Type;
 type Stored = Readonly<Record<string, string | boolean | readonly string[]>>;
 
-export const poolsFeatureLevel = 8;
-
 /** The settings of the pool's machines. Members, and agents of a pool that the file lacks, have those of `[cloud]`. */
 export function settingsOfPool(settings: CloudSettings, name: string | undefined): CloudSettings {
   const pool = settings.pools?.find((each) => each.name === name);

@@ -24,3 +24,21 @@ export function refuseFeature(feature: Feature, used?: string): Rejection {
   if (used !== undefined) return reject("feature_level", `${used} needs feature level ${level}`, hint);
   return reject("feature_level", refusal ?? `${title} need feature level ${level}`, hint);
 }
+
+/** A key, value or flag that needs a feature. `name` is how people write it. */
+export interface FeatureUse {
+  readonly feature: Feature;
+  readonly name: string;
+}
+
+/** Why a cluster of this level refuses the uses, if it does. The text names those of the lowest level that is missing. */
+export function describeUnsupported(level: number, uses: readonly FeatureUse[]): string | undefined {
+  const unsupported = uses.filter(({ feature }) => !levelSupports(level, feature));
+  if (unsupported.length === 0) return undefined;
+  const lowest = Math.min(...unsupported.map(({ feature }) => levelFor(feature)));
+  const names = unsupported.filter(({ feature }) => levelSupports(lowest, feature)).map(({ name }) => name);
+  return `${names.join(" and ")} ${names.length === 1 ? "needs" : "need"} feature level ${lowest}, and this cluster is below it`;
+}
+
+/** For a call for bids. An older agent answers that it does not know the need, and so names what is `used`. */
+export const featureNeed = (feature: Feature, used: string): string => `level-${levelFor(feature)}:${used}`;

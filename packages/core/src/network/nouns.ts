@@ -1,6 +1,6 @@
 /** The private network: docs/internals/network/README.md. Neither noun is in a backup, since placements are not. */
-import { networkFeatureLevel } from "../config/network-settings.ts";
 import type { Domain } from "../kernel/domain.ts";
+import { levelSupports } from "../kernel/features.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { networkAddressRules } from "./address/decide.ts";
 import { networkAddressEvents } from "./address/events.ts";
@@ -32,7 +32,7 @@ const networkAddress = defineNoun({
     key: networkAddressesInView,
     to: toWatchers,
     render: ({ owner: _owner, hasMoved: _hasMoved, released, ...view }, level) =>
-      level >= networkFeatureLevel && released === undefined ? view : undefined,
+      levelSupports(level, "privateNetwork") && released === undefined ? view : undefined,
   },
 });
 

@@ -3,6 +3,7 @@
  * machines. The address goes into the cluster's certificates, so it is written only when the entrances serve the port, and never changed.
  */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { ifFound, type Aether, type Answer } from "../aether/client.ts";
 import { marksOf } from "../deployment/marks.ts";
 import type { AetherCluster, AetherMachine, Cluster, ControlPlaneRoute, Machine } from "../kinds/provider.ts";
@@ -22,7 +23,6 @@ type Entrances = Answer<"entrances", "list">["entrances"];
 
 /** The VM route and the entrances have no events for a tenant. */
 const polled = { again: 2_000 };
-const routeFeatureLevel = 7;
 
 /** Ends the pass until `spec.controlPlaneEndpoint` is set and served. */
 export async function provideEndpoint(
@@ -122,7 +122,7 @@ function mayHave(pass: Pass<AetherCluster>, aether: Aether, { by }: Route): bool
 }
 
 async function requireLevel(aether: Aether): Promise<void> {
-  if ((await aether.cluster.level()).featureLevel >= routeFeatureLevel) return;
+  if (levelSupports((await aether.cluster.level()).featureLevel, "vmRoutes")) return;
   const message = "controlPlaneRoute needs Aether 0.7.0; see: aether cluster upgrade --help";
   throw new Interruption(stalled("Refused", message, { again: "retry" }));
 }

@@ -2,6 +2,7 @@
 import { eventCatalog } from "@aether/core/internal/catalog";
 import type { Entry } from "@aether/core/internal/api/operations";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ifFound, isRefused, type Aether } from "../aether/client.ts";
 import { AetherError } from "../aether/connection.ts";
@@ -84,7 +85,7 @@ export class Session {
     const isHurried = this.#lastError === undefined && this.aether.access().endpoints.length > 1;
     const options = { signal, ...(isHurried && { timeoutMs: firstAnswerMs }) };
     const { featureLevel = 0 } = (await ifFound(this.aether.cluster.level(options))) ?? {};
-    if (featureLevel < 6)
+    if (!levelSupports(featureLevel, "kubernetesOperator"))
       throw new AetherError("feature_level", "the cluster is older than 0.6.0", "see: aether cluster upgrade --help");
     await this.aether.tenants.list({ query: { limit: 1 }, signal });
   }

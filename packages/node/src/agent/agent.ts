@@ -11,6 +11,7 @@ import {
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
 import { diskFull } from "@aether/core/internal/cluster/agent/full-disk";
+import { levelSupports, type Feature } from "@aether/core/internal/kernel/features";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
@@ -25,7 +26,6 @@ import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
 import { changedThings, dialAddresses, emptyView, fallbackAddresses, nextView, deriveOrders, ownView } from "./link/view.ts";
 import { assignmentsOf } from "./workloads/tasks/view.ts";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -189,6 +189,7 @@ export class Agent {
     const host = this.#ports.host?.();
     const sources = this.#ports.sources?.().filter((source) => source !== host) ?? [];
     const ssh = this.#ports.ssh?.();
+    const knows = (feature: Feature): boolean => levelSupports(this.#featureLevel, feature);
     const own: Report = {
       version: this.#ports.version,
       level: this.#ports.level,
@@ -198,19 +199,19 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
-      ...(this.#featureLevel >= 6 && this.#ports.release !== undefined && { release: this.#ports.release }),
-      ...(this.#featureLevel >= 6 && hasFacts !== undefined && { hasFacts }),
-      ...(this.#featureLevel >= 6 && drbd !== undefined && { drbd }),
-      ...(this.#featureLevel >= 6 && host !== undefined && { host }),
-      ...(this.#featureLevel >= 7 && sources.length > 0 && { sources }),
-      ...(this.#featureLevel >= 7 && this.#ports.systemUuid !== undefined && { systemUuid: this.#ports.systemUuid }),
-      ...(this.#featureLevel >= 7 && ssh !== undefined && { ssh }),
-      ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
-      ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
-      ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),
-      ...(this.#featureLevel >= 7 && volumeUsage.length > 0 && { volumeUsage }),
-      ...(this.#featureLevel >= 7 && logSinks.length > 0 && { logSinks }),
-      ...(levelSupports(this.#featureLevel, "resticOfCopies") && drbd !== undefined && lacksRestic && { lacksRestic }),
+      ...(knows("agentUpgrades") && this.#ports.release !== undefined && { release: this.#ports.release }),
+      ...(knows("hostReports") && hasFacts !== undefined && { hasFacts }),
+      ...(knows("drbd") && drbd !== undefined && { drbd }),
+      ...(knows("hostReports") && host !== undefined && { host }),
+      ...(knows("privatePorts") && sources.length > 0 && { sources }),
+      ...(knows("deviceVerification") && this.#ports.systemUuid !== undefined && { systemUuid: this.#ports.systemUuid }),
+      ...(knows("hostKeys") && ssh !== undefined && { ssh }),
+      ...(knows("hostReports") && warnings.length > 0 && { warnings }),
+      ...(knows("hostReports") && promotions.length > 0 && { promotions }),
+      ...(knows("hostReports") && poolFaults.length > 0 && { poolFaults }),
+      ...(knows("volumeUsage") && volumeUsage.length > 0 && { volumeUsage }),
+      ...(knows("logSinks") && logSinks.length > 0 && { logSinks }),
+      ...(knows("resticOfCopies") && drbd !== undefined && lacksRestic && { lacksRestic }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { registry } from "@aether/core/internal/registry";
@@ -14,7 +15,7 @@ import { PeerObserver } from "../monitoring/alerts/peer-observer.ts";
 import { startMember, type RunningMember } from "../cluster/member/member.ts";
 import { gatherStatuses, isTimely, type PeerStatus } from "../cluster/member/peer-status.ts";
 import { awaitRejoinCheck } from "../cluster/member/rejoin-check.ts";
-import { clusterRow, classifyPeer } from "../cluster/member/rows.ts";
+import { classifyPeer } from "../cluster/member/rows.ts";
 import { unappliedObstacle } from "../cluster/member/unapplied.ts";
 import { version } from "../base/process/version.ts";
 import { levelFeature, questionsFeature, timeScaleFeatures } from "../cluster/transport/handshake.ts";
@@ -105,7 +106,7 @@ function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, 
     tls: d.tls,
     snapshots,
     standing: (id, name) => classifyPeer(store.world, id, name),
-    level: () => clusterRow(store.world)?.featureLevel ?? 1,
+    level: () => featureLevelOf(store.world),
     onAddress: (id, at) => d.heardAddress(store, id, at),
     onEvent: makePeerLog(d.log, () => performance.now()),
   });

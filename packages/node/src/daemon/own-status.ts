@@ -3,7 +3,7 @@ import { faultsOfMember } from "@aether/core/internal/monitoring/alert-rule/memb
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import { summariseAgents } from "@aether/core/internal/maintenance/nodes/summary";
 import type { EventStore } from "@aether/store/internal/types";
-import { composeStatus, featureLevelOf, watermarksNow } from "../cluster/member/compose-status.ts";
+import { composeStatus, storedFeatureLevel, watermarksNow } from "../cluster/member/compose-status.ts";
 import type { PeerStatus } from "../cluster/member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import type { Services } from "./services.ts";
@@ -92,7 +92,7 @@ export function memberAnswer(d: Aetherd) {
     audit: store?.auditHead() ?? null,
     version,
     release: d.releases.status(),
-    featureLevel: featureLevelOf(store),
+    featureLevel: storedFeatureLevel(store),
     pid: process.pid,
     started: startedAt,
     configuration: { index: d.settings.index, restart: d.settings.wantsRestart },

@@ -5,7 +5,7 @@
  * one row need not wait for each other. A decision that appends nothing (a refusal by the rules, or "already so") is an observation of that
  * same state: it is answered only when what it was based on has committed and a quorum has confirmed this leader.
  */
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
 import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";
@@ -57,7 +57,7 @@ export class Decider {
   private at = 0;
   /** Index of the entry in flight whose events expand to further events (`Noun.expand`), 0 when there is none. */
   private expanding: Index = 0;
-  private readonly level = (): number => (this.parts.options.featureLevel ?? clusterFeatureLevel)(this.overlay);
+  private readonly level = (): number => (this.parts.options.featureLevel ?? featureLevelOf)(this.overlay);
 
   constructor(parts: DeciderParts) {
     this.parts = parts;
@@ -384,6 +384,3 @@ const replay = (r: Remembered): Answer => ({
 });
 
 const firstFeatureLevel = 1;
-
-/** `featureLevel` of the cluster's row; the first before there is one. */
-const clusterFeatureLevel = (world: World): number => theCluster(world)?.row.featureLevel ?? firstFeatureLevel;

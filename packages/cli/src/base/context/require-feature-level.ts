@@ -1,17 +1,19 @@
-import { levelFor, levelSupports, type Feature } from "@aether/core/internal/kernel/features";
+import { describeUnsupported, levelSupports, type Feature, type FeatureUse } from "@aether/core/internal/kernel/features";
 import { exit, Failure } from "../terminal/failure.ts";
 import { clientOf, type Api } from "./api.ts";
 
-/** For fields of a request that an older member would ignore without a word. `level` is 6 or more. `used`: as people write them. */
-export async function requireFeatureLevel(api: Api, level: number, ...used: readonly string[]): Promise<void> {
-  if (used.length === 0) return;
-  if ((await readFeatureLevel(api)) >= level) return;
-  const message = `${used.join(" and ")} ${used.length === 1 ? "needs" : "need"} feature level ${level}, and this cluster is below it`;
-  throw new Failure(exit.rejected, message, "see: aether cluster upgrade --help", "feature_level");
+/** For fields of a request that an older member would ignore without a word. Only for features of level 6 or later. */
+export async function requireFeatures(api: Api, uses: readonly FeatureUse[]): Promise<void> {
+  if (uses.length === 0) return;
+  const message = describeUnsupported(await readFeatureLevel(api), uses);
+  if (message !== undefined) throw new Failure(exit.rejected, message, "see: aether cluster upgrade --help", "feature_level");
 }
 
-export const requireFeature = (api: Api, feature: Feature, ...used: readonly string[]): Promise<void> =>
-  requireFeatureLevel(api, levelFor(feature), ...used);
+/** The same for one feature. `used`: its keys or flags, as people write them. */
+export function requireFeature(api: Api, feature: Feature, ...used: readonly string[]): Promise<void> {
+  const uses = used.map((name) => ({ feature, name }));
+  return requireFeatures(api, uses);
+}
 
 /** Only for features of level 6 or later. */
 export const clusterSupports = async (api: Api, feature: Feature): Promise<boolean> =>

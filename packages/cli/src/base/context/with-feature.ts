@@ -1,16 +1,26 @@
 /** A connection for a command that came with a later release. It explains the refusals of a cluster that is too old. */
+import { levelFor, type Feature } from "@aether/core/internal/kernel/features";
 import type { Invocation } from "../terminal/command.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { connect, type Connection } from "./connection.ts";
 
-/** `things`: "workloads". `level` is the feature level that brought them; release 0.N.0 brought level N. */
-export async function withFeature<A>(
+/** `things` is what the command's refusal calls its part of the feature, such as "workloads". */
+export const withFeature = <A>(
   things: string,
   call: Invocation,
   shell: Shell,
   use: (connection: Connection) => Promise<A>,
-  level = 3,
+  feature: Feature = "agents",
+): Promise<A> => withFeatureLevel(things, call, shell, use, levelFor(feature));
+
+/** Exported only for callers of earlier releases. Release 0.N.0 brought level N. */
+export async function withFeatureLevel<A>(
+  things: string,
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<A>,
+  level = levelFor("agents"),
 ): Promise<A> {
   const connection = await connect(call, shell);
   try {

@@ -27,7 +27,7 @@ export const run: Run = async (call, shell) => {
     const hint = `remove the cause; its agent tries again by itself. To keep the role: aether node label ${node} role-bundle=${role}`;
     throw new Failure(exit.failed, `${node} has not removed its role`, printable(hint));
   };
-  await withFeature("removals of roles", call, shell, uninstall, 7);
+  await withFeature("removals of roles", call, shell, uninstall, "roleRemoval");
   return exit.done;
 };
 

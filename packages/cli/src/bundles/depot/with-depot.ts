@@ -6,7 +6,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export async function withDepot(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<void>) {
-  await withFeature("role bundles", call, shell, use, 6);
+  await withFeature("role bundles", call, shell, use, "roleBundles");
   return exit.done;
 }
 

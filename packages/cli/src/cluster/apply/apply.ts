@@ -2,9 +2,8 @@
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { readFile } from "node:fs/promises";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { value as reveal } from "effect/Redacted";
-import { programFeatureLevel } from "@aether/core/internal/cluster/cloud-instance/events";
-import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
 import { packageKeyNames } from "@aether/core/internal/config/package-settings";
 import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
@@ -115,7 +114,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
   const wanted = changes.filter(({ change }) => change !== "scale");
   await refuseRoleChanges(a, cluster, wanted);
   // Both refusals come before the token goes out: members would send it to the old remote.
-  if (wanted.length > 0 && cluster.featureLevel < ClusterConfigured.level) {
+  if (wanted.length > 0 && !levelSupports(cluster.featureLevel, "configurationChanges")) {
     const hint = "aether cluster upgrade, then: aether cluster upgrade --finalize";
     throw new Failure(
       exit.rejected,
@@ -176,7 +175,7 @@ const secretKey = "security.cluster_secret";
 async function warnOfCloudChecks(a: Applying, featureLevel: number): Promise<void> {
   const { plan, shell } = a;
   if (plan.cloud === null) return;
-  if (plan.cloud.bundleUrl === null && plan.cloud.image === null && featureLevel < programFeatureLevel)
+  if (plan.cloud.bundleUrl === null && plan.cloud.image === null && !levelSupports(featureLevel, "servedProgram"))
     shell.err(
       "warning: without bundle_url, no new machine gets Aether until the cluster is upgraded and finalized: aether cluster upgrade\n",
     );

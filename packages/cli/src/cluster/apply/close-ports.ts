@@ -1,9 +1,9 @@
 /** `aether cluster close-ports`: sets `[network] private_ports` in a running cluster, without its file. */
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
+import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { connectContext, resolveContext } from "../../base/context/connection.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -26,7 +26,7 @@ export const run: Run = async (call, shell) => {
 };
 
 async function closePorts(api: Api, shell: Shell, isConfirmed: boolean) {
-  await requireFeatureLevel(api, networkFeatureLevel, "closing ports");
+  await requireFeature(api, "privatePorts", "closing ports");
   const { name, configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
   const network = networkSectionIn(configuration);
   if (network.private_ports === true) return { name, changed: false, index: configurationIndex };

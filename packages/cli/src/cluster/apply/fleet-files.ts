@@ -24,8 +24,6 @@ interface Files {
 }
 
 const timeoutMs = 30_000;
-/** The feature level that brought fleet files. */
-const fleetFilesLevel = 5;
 
 export async function applyFleetFiles(
   documents: readonly Document[],
@@ -40,7 +38,7 @@ export async function applyFleetFiles(
     call,
     shell,
     (connection) => apply({ documents, objects, cluster }, connection, call, shell),
-    fleetFilesLevel,
+    "fleetFiles",
   );
 }
 

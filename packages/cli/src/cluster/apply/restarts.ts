@@ -1,6 +1,6 @@
 /** The restarts of `aether cluster apply`: an operation of the cluster, or below feature level 6 the command's own work. */
 import { randomBytes } from "node:crypto";
-import { OperationRequested } from "@aether/core/internal/maintenance/operation/events";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { RestartMembers, restartMs } from "@aether/core/internal/maintenance/restart/commands";
 import { clientOf, once, type MemberAnswer } from "../../base/context/api.ts";
 import { viewCluster } from "../../base/members/members.ts";
@@ -15,7 +15,7 @@ export const wantsRestart = ({ configuration }: MemberAnswer): boolean => config
 /** Resolves when no member that answers runs with an older timing. Only then is the next timing safe. */
 export async function restartForConfiguration(a: Applying, featureLevel: number): Promise<Rolled> {
   const { connection, shell, withinMs, say } = a;
-  if (featureLevel < OperationRequested.level)
+  if (!levelSupports(featureLevel, "operations"))
     return restartMembers({ connection, home: shell.home, withinMs, say, wants: wantsRestart });
   const restarted: string[] = [];
   // An interrupted command may have left a restart operation running.

@@ -1,7 +1,8 @@
 /** A change of `[members]` in a running cluster. On machines the members act on it by themselves. */
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { Difference } from "@aether/core/internal/config/changes";
-import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ClusterAnswer } from "../../base/context/api.ts";
 import { readAgents, refuseLoss, refuseWithoutAgents } from "../provision/agents.ts";
 import { closeMemberEntrances, openLocalEntrances } from "../provision/member-entrances.ts";
@@ -12,8 +13,8 @@ import type { Applying } from "./applying.ts";
 export async function refuseRoleChanges(a: Applying, cluster: ClusterAnswer, wanted: readonly Difference[]): Promise<void> {
   if (wanted.some(({ key }) => key === "local.member_agents")) refuseWithoutAgents(cluster);
   const newer = wanted.find(({ key }) => key.startsWith("members."));
-  if (newer !== undefined && cluster.featureLevel < memberRolesFeatureLevel) {
-    const message = `${newer.key} needs feature level ${memberRolesFeatureLevel}, and ${cluster.name} is at ${cluster.featureLevel}`;
+  if (newer !== undefined && !levelSupports(cluster.featureLevel, "memberRoles")) {
+    const message = `${newer.key} needs feature level ${levelFor("memberRoles")}, and ${cluster.name} is at ${cluster.featureLevel}`;
     throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
   }
   if (!memberRolesIn(cluster.configuration).agents || memberRolesIn(a.plan.configuration).agents) return;

@@ -5,9 +5,10 @@ import { join } from "node:path";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import { chooseForNewCluster } from "@aether/core/internal/cluster/backup-format/node-things";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
-import { isHarmlessToRepeat, overridesFeatureLevel } from "@aether/core/internal/cluster/restoration/commands";
+import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { reject } from "@aether/core/internal/kernel/command";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { registry } from "@aether/core/internal/registry";
 import { RestoreRunner, type Submit } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Remote } from "@aether/store/internal/git/remote";
@@ -128,7 +129,11 @@ async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: 
   const restoration = `from-backup-${randomBytes(8).toString("hex")}`;
   // The members of the new cluster write too. With `overrides` the leader restores each thing from the row that it has by then.
   const { featureLevel } = await clientOf(api).cluster.get();
-  const runner = new RestoreRunner({ registry, drawId: () => restoration, overrides: featureLevel >= overridesFeatureLevel });
+  const runner = new RestoreRunner({
+    registry,
+    drawId: () => restoration,
+    overrides: levelSupports(featureLevel, "restoreOverrides"),
+  });
   const plan = await runner.planWithoutDigest(await readWorld(api), chooseForNewCluster(registry, things), () => true);
   if (plan.refused !== null) throw refused(plan.refused);
   if (plan.kept.length > 0) throw keptFailure(plan.kept);

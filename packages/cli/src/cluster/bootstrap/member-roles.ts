@@ -1,10 +1,11 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
-import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { checkWhenInstalled, forEachNode, formatSummary } from "../../base/nodes/host-reports.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -34,7 +35,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   try {
     const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
     const { featureLevel } = await clientOf(connection.api).cluster.get();
-    if (featureLevel < memberRolesFeatureLevel) {
+    if (!levelSupports(featureLevel, "memberRoles")) {
       b.steps.warn("the members run no workloads: for that, bundle_url or the image must be of 0.6.0 or later");
       return { runsWorkloads: false };
     }

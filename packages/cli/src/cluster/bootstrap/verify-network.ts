@@ -1,6 +1,7 @@
 /** Whether the members' agents have joined the private network. What is missing is a warning, since the cluster is made. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { networkFeatureLevel, networkSectionIn, networkSettingsIn } from "@aether/core/internal/config/network-settings";
+import { networkSectionIn, networkSettingsIn } from "@aether/core/internal/config/network-settings";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NetworkNodeShown } from "@aether/core/internal/network/status/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -9,7 +10,7 @@ import type { Bootstrap } from "../provision/steps.ts";
 const routerWaitMs = 120_000;
 
 export async function verifyNetwork(b: Bootstrap, api: Api, featureLevel: number): Promise<void> {
-  if (networkSettingsIn(b.plan.configuration) === undefined || featureLevel < networkFeatureLevel)
+  if (networkSettingsIn(b.plan.configuration) === undefined || !levelSupports(featureLevel, "privateNetwork"))
     return warnOfOpenNetwork(b, featureLevel);
   for (const { name, why } of await awaitRouters(b, api))
     b.steps.warn(`${name} is not in the private network yet${why === null ? "" : `: ${printable(why)}`}; see: aether network`);
@@ -35,6 +36,6 @@ function warnOfOpenNetwork({ plan, steps }: Bootstrap, featureLevel: number): vo
   if (mode === undefined) steps.warn(`the file has no [network] mode, so ${inClear}; to turn that on: aether network enforce`);
   else if (mode !== "off") steps.warn(`${inClear}: for the private network, bundle_url or the image must be of 0.7.0 or later`);
   if (isPrivate === undefined) steps.warn("workloads' ports are open to strangers; close them: aether cluster close-ports");
-  if (isPrivate === true && featureLevel < networkFeatureLevel)
+  if (isPrivate === true && !levelSupports(featureLevel, "privateNetwork"))
     steps.warn("workloads' ports are open to strangers: for private ports, bundle_url or the image must be of 0.7.0 or later");
 }

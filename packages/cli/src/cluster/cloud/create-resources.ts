@@ -1,11 +1,11 @@
 /** Creates what the machines of a new cluster need and its file does not name: network, firewall, identity and load balancer. */
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { fail, type Effect } from "effect/Effect";
 import type { CloudResource, ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import type { CloudError } from "@aether/cloud/internal/contract/provider";
 import { hasLeaderCredentials, resourceRequestFor, resourcesToCreate } from "@aether/cloud/internal/contract/resource-request";
 import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import {
-  createdResourcesFeatureLevel,
   createdResourcesIn,
   withCreatedResources,
   withoutCreatedResources,
@@ -77,7 +77,7 @@ export async function warnOfUnkeptResources({ steps }: Bootstrap, api: Api): Pro
   const { configuration } = steps.journal;
   const { firewall, load_balancer: balancer } = createdResourcesIn(configuration) ?? {};
   const { featureLevel } = await clientOf(api).cluster.get();
-  const isOlder = featureLevel < createdResourcesFeatureLevel;
+  const isOlder = !levelSupports(featureLevel, "createdResources");
   if (!isOlder && hasLeaderCredentials(settingsIn(configuration))) return;
   const cause = isOlder
     ? "the machines run a release before 0.8.0 (see: aether cluster upgrade)"

@@ -26,7 +26,7 @@ export const run: Run = (call, shell) => {
       printResult(call, shell, drill, renderDrill(drill));
       return exit.done;
     },
-    6,
+    "quorumDrills",
   );
 };
 

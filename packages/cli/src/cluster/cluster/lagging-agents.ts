@@ -1,5 +1,5 @@
 /** Agents that run another version than the members: a part of `aether cluster status`. */
-import { agentUpgradeLevel } from "@aether/core/internal/maintenance/agent-upgrade/order";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { ClusterView } from "../../base/members/members.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -27,7 +27,7 @@ export async function findLaggingAgents(
   const seen = await orNull(clientOf(api).agentUpgrades.versions({ query: { version, consistency: "stale" }, timeoutMs: askMs }));
   if (seen === null || seen.others === 0) return null;
   const upgrade = version === ownVersion ? "aether cluster upgrade" : `aether cluster upgrade --to ${version}`;
-  const start = featureLevel < agentUpgradeLevel ? `aether cluster upgrade --finalize, then: ${upgrade}` : upgrade;
+  const start = !levelSupports(featureLevel, "agentUpgrades") ? `aether cluster upgrade --finalize, then: ${upgrade}` : upgrade;
   const next = seen.operation === null ? start : `aether operation show ${seen.operation.id} --watch`;
   return { version, count: seen.others, total: seen.total, next };
 }

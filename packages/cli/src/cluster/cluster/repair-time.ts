@@ -1,6 +1,6 @@
 /** `aether cluster repair-time`. */
 import { clientOf } from "../../base/context/api.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -15,7 +15,7 @@ export const run: Run = (call, shell) =>
     call,
     shell,
     async ({ api }) => {
-      await requireFeatureLevel(api, 7, "aether cluster repair-time");
+      await requireFeature(api, "timeRepair", "aether cluster repair-time");
       const { logAheadMs = 0 } = await clientOf(api).health.member();
       const what = `the log is ${humanDuration(logAheadMs)} ahead of the cluster's clock. This sets it back to ${momentText(Date.now())} UTC`;
       await confirm(
@@ -31,5 +31,5 @@ export const run: Run = (call, shell) =>
       printResult(call, shell, { index, changed, from, to }, text);
       return exit.done;
     },
-    7,
+    "timeRepair",
   );

@@ -29,7 +29,6 @@ import { findChangingEntrances, fixInTurn } from "./fix-entrances.ts";
 /** The steps of each node that has some. */
 type Plan = ReadonlyMap<string, readonly FixStep[]>;
 
-const featureLevel = 7;
 const checkMs = 120_000;
 const fixMs = 1_800_000;
 const colours = { passed: "green", absent: "dim", unknown: "dim", warning: "yellow", failed: "red" } as const;
@@ -53,7 +52,7 @@ export const run: Run = (call, shell) => {
     } else shell.out(render(reports, call, shell, !call.switched("fix") && plan.size > 0));
     return exitCodeOf(reports);
   };
-  return withFeature("checks of hosts", call, shell, use, featureLevel);
+  return withFeature("checks of hosts", call, shell, use, "hostChecks");
 };
 
 async function chooseNodes(api: Api, call: Invocation): Promise<readonly string[]> {

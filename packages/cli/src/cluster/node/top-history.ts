@@ -21,7 +21,7 @@ export const showHistory: Run = async (call, shell) => {
   if (call.switched("watch")) throw usage("--watch does not go with the history", "for charts that move: aether dashboard");
   const lastMs = parseSpanFlag("since", call.text("since") ?? "1h", twoWeeksMs);
   const read = async ({ api }: Connection) => clientOf(api).telemetry.series(await nodeNamed(api, given), { query: { lastMs } });
-  const series = await withFeature("histories of telemetry", call, shell, read, 5);
+  const series = await withFeature("histories of telemetry", call, shell, read, "telemetryHistory");
   shell.out(call.output === "json" ? `${JSON.stringify(series)}\n` : historyText(series, shell.columns ?? 100));
   return exit.done;
 };

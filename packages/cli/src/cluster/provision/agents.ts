@@ -3,13 +3,13 @@
  * not joined, and "active" once it has.
  */
 import { readFile } from "node:fs/promises";
-import { agentFeatureLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
 import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/removal-risks";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once, type ClusterAnswer, type Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
@@ -28,8 +28,8 @@ export interface AgentProvisioner {
 }
 
 export function refuseWithoutAgents({ name, featureLevel }: ClusterAnswer): void {
-  if (featureLevel >= agentFeatureLevelFirst) return;
-  const message = `agents need feature level ${agentFeatureLevelFirst}, and ${name} is at ${featureLevel}`;
+  if (levelSupports(featureLevel, "agents")) return;
+  const message = `agents need feature level ${levelFor("agents")}, and ${name} is at ${featureLevel}`;
   throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
 }
 

@@ -3,14 +3,13 @@
  * also if the command is interrupted, and a second run only follows it. The members check data and quorum again when they take the order.
  */
 import { ReplaceInstance, RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import { InstanceReplacementOrdered } from "@aether/core/internal/cluster/cloud-instance/events";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { consentTo } from "@aether/core/internal/storage/stakes/commands";
 import { clientOf, once, type Api, type CloudInstanceAnswer, type NodeAnswer } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import { viewCluster } from "../../base/members/members.ts";
@@ -52,7 +51,7 @@ export async function replaceInCloud(call: Invocation, shell: Shell, all: Connec
   const connection = await connectPast(all, shell, name);
   const { api } = connection;
   try {
-    await requireFeatureLevel(api, InstanceReplacementOrdered.level, "node replace in a cloud");
+    await requireFeature(api, "cloudReplacement", "node replace in a cloud");
     await orderOrResume(r, connection, await readNode(api, name));
     const { node, machine } = await awaitReplacement(r, api, name);
     if (node.member !== 0) await followAddresses(r, connection);

@@ -20,7 +20,7 @@ import { readSigners } from "../../identity/signing/read-signers.ts";
 
 type Shown = Answer<"signers", "get">;
 
-export const withSigners: typeof withFeature = (things, call, shell, use) => withFeature(things, call, shell, use, 6);
+export const withSigners: typeof withFeature = (things, call, shell, use) => withFeature(things, call, shell, use, "signers");
 
 export const set: Run = async (call, shell) => {
   const signers = await readSigners(call.arg("file"), "to do without signers: aether cluster signer remove");

@@ -1,6 +1,6 @@
 /** Which agents an upgrade takes, and by which means. Pure. */
 import { compareVersions, isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
-import { agentUpgradeLevel } from "@aether/core/internal/maintenance/agent-upgrade/order";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeAnswer } from "../../base/context/api.ts";
 
 export type AgentNode = Pick<NodeAnswer, "name"> & {
@@ -53,7 +53,7 @@ export function planAgents<N extends AgentNode>(nodes: readonly N[], { release, 
     if (node.agent?.observeOnly)
       plan.left.push(leave(node, "it only observes", "install the release on its host, then: aether agent join"));
     else if (contact !== "reachable") plan.left.push(leave(node, `it is ${contact}`, "run this again when it is back"));
-    else if (level < agentUpgradeLevel) plan.old.push(node);
+    else if (!levelSupports(level, "agentUpgrades")) plan.old.push(node);
     // An agent that goes back has kept the old release, so it needs no bundle.
     else if (back || own === undefined || platforms.includes(own.platform)) plan.ordered.push(node);
     else {

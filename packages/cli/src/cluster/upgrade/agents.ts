@@ -1,7 +1,7 @@
 /** The second half of `aether cluster upgrade`: the agents follow the members, as an operation of the cluster. */
 import { randomBytes } from "node:crypto";
 import { versionOf } from "@aether/core/internal/cluster/upgrade/versions";
-import { agentUpgradeLevel } from "@aether/core/internal/maintenance/agent-upgrade/order";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
@@ -41,20 +41,17 @@ export interface AgentSteps {
   readonly left: readonly LeftAgent[];
 }
 
-/** Agents came with feature level 3. */
-const firstAgentLevel = 3;
-
 /** Sorts the agents by how they will be upgraded. It changes nothing. */
 export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
-  const nodes = u.featureLevel < firstAgentLevel ? [] : await readActiveAgents(u.connection.api);
+  const nodes = levelSupports(u.featureLevel, "agents") ? await readActiveAgents(u.connection.api) : [];
   const platforms = u.bundles.map(({ release }) => release.platform);
   const { ordered, old, left } = planAgents(nodes, { release: u.release, back: u.back, platforms });
-  if (u.featureLevel >= agentUpgradeLevel) {
+  if (levelSupports(u.featureLevel, "agentUpgrades")) {
     const found = await reachOldAgents(oldAgentWork(u), old);
     return { ordered, reinstalled: found.reached, left: [...left, ...found.left] };
   }
   // Below that feature level the members can still go back to their old version, and a reinstalled agent could not.
-  const why = `agents follow from feature level ${agentUpgradeLevel} on`;
+  const why = `agents follow from feature level ${levelFor("agentUpgrades")} on`;
   const next = "when the members have proved themselves: aether cluster upgrade --finalize, then run this again";
   const waiting = u.back ? [] : [...ordered, ...old].map((node) => leave(node, why, next));
   return { ordered: [], reinstalled: [], left: [...(u.back ? [] : left), ...waiting] };
@@ -64,7 +61,7 @@ export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
 export async function upgradeAgents(
   u: AgentUpgrade,
 ): Promise<{ readonly left: readonly LeftAgent[]; readonly operation: string | null }> {
-  const resumed = u.featureLevel < agentUpgradeLevel ? null : await settleOpenOperation(u);
+  const resumed = levelSupports(u.featureLevel, "agentUpgrades") ? await settleOpenOperation(u) : null;
   const planned = await findAgentSteps(u);
   const unreached = await reinstall(oldAgentWork(u), planned.reinstalled);
   // After a reinstallation the plan is made again: a local agent has started as this command's release, which need not be the cluster's.

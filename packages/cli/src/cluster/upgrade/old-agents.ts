@@ -7,8 +7,8 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { compareVersions } from "@aether/core/internal/cluster/upgrade/versions";
 import { toHost, type Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { agentUpgradeLevel } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -172,7 +172,7 @@ async function replaceOverSsh(w: OldAgentWork, name: string, host: Host): Promis
 async function hasReported({ connection, report }: OldAgentWork, name: string): Promise<boolean> {
   const reported = waitFor({ what: `the agent of ${name} reports`, withinMs: reportMs, say: report }, async () => {
     const node = await orNull(clientOf(connection.api).nodes.get(name));
-    return (node?.agent?.level ?? 0) >= agentUpgradeLevel ? { ready: true } : { waiting: `${name}: waiting for its agent` };
+    return levelSupports(node?.agent?.level, "agentUpgrades") ? { ready: true } : { waiting: `${name}: waiting for its agent` };
   });
   return (await orNull(reported)) === true;
 }

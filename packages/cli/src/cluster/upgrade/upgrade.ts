@@ -14,10 +14,10 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";
 import { randomUUID } from "node:crypto";
-import { UpgradeStarted } from "@aether/core/internal/cluster/upgrade/events";
 import { type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf } from "../../base/context/api.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
@@ -299,7 +299,7 @@ async function upgradeMembers(upgrading: Upgrading, plan: Plan): Promise<void> {
 
 /** Nothing is recorded at feature level 1, which lacks these events, or when there is neither a member to restart nor an upgrade to end. */
 function makeRecorder({ connection, view, lastUpgrade }: Upgrading, { members }: Plan): Recorder {
-  const logHasUpgradeEvents = (view.featureLevel ?? 1) >= UpgradeStarted.level;
+  const logHasUpgradeEvents = levelSupports(view.featureLevel, "upgradeHistory");
   const hasUnfinishedUpgrade = lastUpgrade !== null && lastUpgrade.state !== "completed";
   const isRecorded = logHasUpgradeEvents && (members.length > 0 || hasUnfinishedUpgrade);
   return async (makeCommand) => {

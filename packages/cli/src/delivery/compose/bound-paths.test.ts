@@ -83,7 +83,7 @@ it("the volumes of 0.6.0 keep their names and sizes, also one inside another", (
 it("an older cluster gets read-only copies, and a tenant gets them of single files", () => {
   const files = { "conf/a": "1", "b.ini": "2" };
   const binds = { web: "./conf:/conf, ./b.ini:/b.ini, ./new:/new" };
-  expect(convert(binds, files, { volumes: [], isBelowLevel7: true }).services).toMatchObject([
+  expect(convert(binds, files, { volumes: [], lacksMountOptions: true }).services).toMatchObject([
     { assets: [{ path: "/conf" }, { path: "/b.ini" }], volumes: [{ name: "new" }] },
   ]);
   expect(convert(binds, files, { volumes: [], isTenant: true }).services).toMatchObject([
@@ -112,5 +112,5 @@ it("a volume of 0.6.0 with a reader keeps its name beside a namesake", () => {
 it.each([{}, { "certs/.gitkeep": "" }])("a :ro folder without files is empty and read-only: %j", (files) => {
   const binds = { web: "./certs:/certs:ro" };
   expect(convert(binds, files).services).toMatchObject([{ tmpfs: [{ path: "/certs", read_only: true }] }]);
-  expect(JSON.stringify(convert(binds, files, { volumes: [], isBelowLevel7: true }).services)).not.toContain("read_only");
+  expect(JSON.stringify(convert(binds, files, { volumes: [], lacksMountOptions: true }).services)).not.toContain("read_only");
 });

@@ -1,6 +1,6 @@
 /** What the conversion of a Compose project asks of the cluster's network and ports. */
-import { networkFeatureLevel } from "@aether/core/internal/config/network-settings";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { levelSupports, type Feature } from "@aether/core/internal/kernel/features";
 import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
@@ -10,13 +10,14 @@ import type { ClusterNetwork } from "./convert/conversion.ts";
 const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
 
 /** That of a new cluster. */
-export const usualNetwork: ClusterNetwork = { hasLevel7: true, isEnforcing: true, routed: [] };
+export const usualNetwork: ClusterNetwork = { supports: () => true, isEnforcing: true, routed: [] };
 
 export async function readClusterNetwork(api: Api, blueprint: Blueprint, isTenant: boolean): Promise<ClusterNetwork> {
-  const hasLevel7 = (await readFeatureLevel(api)) >= networkFeatureLevel;
-  const isEnforcing = hasLevel7 && (await clientOf(api).cluster.level()).isNetworkEnforced === true;
-  const hostNetworkRemedy = await findHostNetworkRemedy(api, blueprint, { hasLevel7, isTenant });
-  return { hasLevel7, isEnforcing, routed: await listRouted(api, blueprint), hostNetworkRemedy };
+  const level = await readFeatureLevel(api);
+  const supports = (feature: Feature): boolean => levelSupports(level, feature);
+  const isEnforcing = supports("privateNetwork") && (await clientOf(api).cluster.level()).isNetworkEnforced === true;
+  const hostNetworkRemedy = await findHostNetworkRemedy(api, blueprint, { knowsHostAccess: supports("hostAccess"), isTenant });
+  return { supports, isEnforcing, routed: await listRouted(api, blueprint), hostNetworkRemedy };
 }
 
 export const grantRemedy = (application: string): string =>
@@ -26,10 +27,10 @@ export const grantRemedy = (application: string): string =>
 async function findHostNetworkRemedy(
   api: Api,
   { name, renames }: Blueprint,
-  { hasLevel7, isTenant }: { readonly hasLevel7: boolean; readonly isTenant: boolean },
+  { knowsHostAccess, isTenant }: { readonly knowsHostAccess: boolean; readonly isTenant: boolean },
 ): Promise<string | undefined> {
   if (isTenant) return "no tenant gets a node's network, so name each port that it needs in ports";
-  if (!hasLevel7) return `upgrade the cluster; ${grantRemedy(name)}`;
+  if (!knowsHostAccess) return `upgrade the cluster; ${grantRemedy(name)}`;
   const { grants } = await clientOf(api).hostGrants.list();
   const own = grants.filter(({ application }) => application === name || application === renames?.application);
   return own.some(({ access }) => access.includes("host-network")) ? undefined : grantRemedy(name);

@@ -1,9 +1,10 @@
 /** What `aether deploy compose.yaml` does besides deploying a blueprint. */
-import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
+import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import { levelFor } from "@aether/core/internal/kernel/features";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { confirmEmptyStart } from "./empty-start.ts";
@@ -42,11 +43,11 @@ export function readComposeBlueprint(
     const network = await readClusterNetwork(api, complete, isTenant);
     const volumes = listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items, complete.renames);
     const running = await readRunning(api, complete);
-    const destination = { volumes, running, isBelowLevel7: !network.hasLevel7, isTenant };
+    const destination = { volumes, running, lacksMountOptions: !network.supports("mountOptions"), isTenant };
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
-    const images = network.hasLevel7
+    const images = network.supports("processors")
       ? await readImages(complete, shell, api, ownTenant)
-      : unreadImages(complete, `the cluster is below feature level ${networkFeatureLevel}`);
+      : unreadImages(complete, `the cluster is below feature level ${levelFor("processors")}`);
     imported = importProject(call, shell.env, choices, undefined, destination, network, images);
     return completeBlueprint(imported);
   };
@@ -73,13 +74,13 @@ function completeBlueprint(imported: Imported): Blueprint {
 async function fitToCluster(blueprint: Blueprint, api: Api, shell: Shell): Promise<Blueprint> {
   const ports = blueprint.services.flatMap(({ workload }) => workload.file.ports ?? []);
   if (ports.every((port) => port.private === undefined)) return blueprint;
-  if ((await readFeatureLevel(api)) >= networkFeatureLevel) {
+  if (await clusterSupports(api, "privatePorts")) {
     await warnOfClearTraffic(api, shell);
     return blueprint;
   }
   if (ports.some((port) => port.private === true))
     shell.err(
-      `warning: this cluster is below feature level ${networkFeatureLevel}, so the ports that are not published stay OPEN at their nodes' ` +
+      `warning: this cluster is below feature level ${levelFor("privatePorts")}, so the ports that are not published stay OPEN at their nodes' ` +
         "addresses, also behind ufw or firewalld; upgrade it, then deploy again: aether cluster upgrade --help\n",
     );
   return { ...blueprint, services: blueprint.services.map((each) => ({ ...each, workload: withoutPrivateKey(each.workload) })) };

@@ -3,6 +3,7 @@
  * level 7, for a tenant, whose quota counts reservations, and where it runs with the limit that 0.6.0 assumed.
  */
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import type { Sized } from "@aether/core/internal/workloads/spec/limits";
@@ -32,7 +33,6 @@ export interface Target {
 
 const servicesRoute = listRoute("applications", "list", "services", ({ name }) => name);
 const resources = ["cpu", "memory"] as const;
-const limitsFeatureLevel = 7;
 
 export const targetAt = (api: Api, ownTenant: string | undefined): Target => ({
   ownTenant,
@@ -44,7 +44,7 @@ export async function fitLimits(blueprint: Blueprint, target: Target, shell: She
   const parts: readonly Part[] = [...blueprint.services, ...(blueprint.jobs ?? [])];
   if (parts.every(({ workload: { file } }) => (file.cpu_limit ?? file.memory_limit) === undefined)) return blueprint;
   const isOfTenant = (blueprint.tenant ?? target.ownTenant) !== undefined;
-  const limitsAll = isOfTenant || (await target.readLevel()) < limitsFeatureLevel;
+  const limitsAll = isOfTenant || !levelSupports(await target.readLevel(), "resourceLimits");
   const running = limitsAll ? undefined : await target.readRunning(blueprint);
 
   const limited: string[] = [];
@@ -65,7 +65,7 @@ export async function fitLimits(blueprint: Blueprint, target: Target, shell: She
 function explainLimits(isOfTenant: boolean, limitsAll: boolean): string {
   if (!limitsAll)
     return "the limits that it runs with stay, 1GiB or 0.5 cores; to lift them, set memory and cpus in deploy.resources.reservations";
-  const who = isOfTenant ? "a tenant's service" : `below feature level ${limitsFeatureLevel} a service`;
+  const who = isOfTenant ? "a tenant's service" : `below feature level ${levelFor("resourceLimits")} a service`;
   return `${who} reserves all that it may use, by default 1GiB and 0.5 cores; to change that, set mem_limit and cpus`;
 }
 

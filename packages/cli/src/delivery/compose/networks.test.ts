@@ -1,5 +1,6 @@
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { level7Names } from "@aether/core/internal/workloads/spec/level7";
+import { listScopedNames } from "@aether/core/internal/workloads/spec/feature-uses";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { usualNetwork } from "./cluster-network.ts";
@@ -37,14 +38,17 @@ networks: { front: , back_end: { internal: true } }`;
     expect(templates["web"]?.hostAliases).toEqual({ sql: "db" });
     // `web` declares no port.
     expect(templates["proxy"]).toMatchObject({ uses: ["web"], waitFor: ["web", "db"] });
-    expect(level7Names(templates["proxy"]!)).toEqual(["wait_for of db without uses"]);
+    expect(listScopedNames(templates["proxy"]!)).toEqual(["wait_for of db without uses"]);
   });
 
   it("ask for nothing that a cluster without the private network would refuse", () => {
     const { templates, notes } = convert(project, { isEnforcing: false });
     expect([templates["db"]?.internet, templates["proxy"]?.uses]).toEqual([undefined, ["db"]]);
     expect(notes).toMatch(/web declares no port[^]*db reaches the internet/);
-    expect(convert(project, { isEnforcing: false, hasLevel7: false }).templates["db"]?.container?.networks).toBeUndefined();
+    expect(
+      convert(project, { isEnforcing: false, supports: (feature) => levelSupports(6, feature) }).templates["db"]?.container
+        ?.networks,
+    ).toBeUndefined();
   });
 
   it("with names that differ only in what a blueprint cannot write stay two", () => {

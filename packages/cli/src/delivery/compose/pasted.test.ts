@@ -1,7 +1,7 @@
 /** Files as people have them: from a web page, from Windows, and with the rarer forms of env files and signals. */
 import { describe, expect, it } from "vitest";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { level7Keys } from "@aether/core/internal/workloads/spec/level7";
+import { keysOfLevel } from "@aether/core/internal/testing/keys-of-level";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
@@ -80,7 +80,7 @@ it.each([
 ])("the stop signal %s is %s", (written, signal, isNew) => {
   const { spec } = importing(web(`stop_signal: ${written}`));
   expect(spec.template.stop.signal).toBe(signal);
-  expect(level7Keys(spec).includes(`the stop signal ${signal}`)).toBe(isNew);
+  expect(keysOfLevel(7, spec).includes(`the stop signal ${signal}`)).toBe(isNew);
 });
 
 it("a stop signal that is none is refused at its line", () => {

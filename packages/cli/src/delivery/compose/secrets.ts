@@ -1,9 +1,10 @@
 /** Brings a Compose project's passwords and secret files into the cluster: docs/guides/delivery/compose.md#when-a-password-changes. */
+import { levelFor } from "@aether/core/internal/kernel/features";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { OfferOutcome } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readBytes } from "../../base/terminal/text-file.ts";
@@ -14,8 +15,6 @@ export interface StoredSecret {
   readonly name: string;
   readonly outcome: OfferOutcome;
 }
-
-const offerFeatureLevel = 7;
 
 /** The official images of databases read these only when they find no data. */
 const firstPassword =
@@ -29,7 +28,7 @@ export async function storeSecrets(
   dryRun: boolean,
 ): Promise<readonly StoredSecret[]> {
   const { secrets, passwords, variables, blueprint } = imported;
-  const canOffer = secrets.length > 0 && (await readFeatureLevel(api)) >= offerFeatureLevel;
+  const canOffer = secrets.length > 0 && (await clusterSupports(api, "offeredSecrets"));
   const stored: StoredSecret[] = [];
   for (const { name: own, file, variable = "" } of secrets) {
     const name = inTenant(own, blueprint.tenant);
@@ -39,7 +38,7 @@ export async function storeSecrets(
     if (!value?.length) continue;
     const base64 = Buffer.from(value).toString("base64");
     if (!canOffer && (await exists())) {
-      const line = `the secret ${name} keeps the value that the cluster has, below feature level ${offerFeatureLevel}`;
+      const line = `the secret ${name} keeps the value that the cluster has, below feature level ${levelFor("offeredSecrets")}`;
       shell.err(`${printable(`${line}; to change it: aether secret set ${name} -`)}\n`);
       continue;
     }

@@ -17,7 +17,13 @@ interface Grant {
 /** `aether app access grant`, `revoke` and `list`. */
 export const run: Run = (call, shell) => {
   const verb = { grant, revoke, list }[call.command.path.at(-1) as "grant" | "revoke" | "list"];
-  return withFeature("grants of host access", call, shell, ({ api }) => verb(api, call, shell).then(() => exit.done), 7);
+  return withFeature(
+    "grants of host access",
+    call,
+    shell,
+    ({ api }) => verb(api, call, shell).then(() => exit.done),
+    "hostAccess",
+  );
 };
 
 const chosenAccess = (call: Invocation) => hostAccessKinds.filter((kind) => call.switched(kind));

@@ -6,7 +6,7 @@ import { formatConfirmFlags } from "@aether/core/internal/delivery/copies/questi
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import type { Api } from "../../base/context/api.ts";
-import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports, requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -16,7 +16,6 @@ import type { Shell } from "../../base/terminal/shell.ts";
 
 type CopyFields = CopyDeclaration & { readonly lifetimeMs?: number | null };
 
-const copiesLevel = 7;
 const lifetimeMsMax = 365 * 86_400_000;
 
 /** The value of `--name`. */
@@ -47,12 +46,12 @@ export function requireCopies(api: Api, all: readonly CopyDeclaration[]): Promis
     ...(all.some(({ isPreview }) => isPreview) ? ["--name"] : []),
     ...(all.some(({ generatedSecrets }) => generatedSecrets) ? ["generated_secrets"] : []),
   ];
-  return requireFeatureLevel(api, copiesLevel, ...used);
+  return requireFeature(api, "applicationCopies", ...used);
 }
 
 /** A member of 0.6.0 refuses these fields, and deploys a stage without them. */
 export async function fitCopyFields(api: Api, fields: CopyFields): Promise<CopyFields> {
-  if (Object.keys(fields).length === 0 || (await readFeatureLevel(api)) >= copiesLevel) return fields;
+  if (Object.keys(fields).length === 0 || (await clusterSupports(api, "applicationCopies"))) return fields;
   await requireCopies(api, [fields]);
   return {};
 }

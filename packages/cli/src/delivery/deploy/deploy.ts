@@ -6,15 +6,15 @@ import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/b
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
-import { level7ReleaseKeys } from "@aether/core/internal/delivery/release/route-ports";
-import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
+import { listReleaseControls } from "@aether/core/internal/delivery/release/route-ports";
+import { listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 import { hasStakes } from "@aether/core/internal/storage/stakes/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
@@ -159,10 +159,15 @@ async function buildRequest(blueprint: Blueprint, connection: Connection, call: 
   }
   const jobs = [];
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinPart(job)));
-  const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
-  await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
-  if (blueprint.renames !== undefined) await requireFeatureLevel(connection.api, 7, "renamed_from");
-  await requireFeatureLevel(connection.api, 7, ...new Set(services.flatMap(({ content }) => level7ReleaseKeys(content))));
+  const routeKeys = listRouteOptions({ routes: services.flatMap(({ content }) => content.routes) });
+  await requireFeature(connection.api, "routeOptions", ...routeKeys);
+  if (jobs.length > 0) await requireFeature(connection.api, "applicationJobs", "[[jobs]]");
+  if (blueprint.renames !== undefined) await requireFeature(connection.api, "renames", "renamed_from");
+  await requireFeature(
+    connection.api,
+    "routeControls",
+    ...new Set(services.flatMap(({ content }) => listReleaseControls(content))),
+  );
   return {
     ...(tenant !== undefined && { tenant }),
     ...(stage !== undefined && { stage }),

@@ -1,7 +1,7 @@
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -16,7 +16,7 @@ export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const { api } = connection;
     const name = call.arg("name");
-    await requireFeatureLevel(api, 7, "the lifetime of a preview");
+    await requireFeature(api, "applicationCopies", "the lifetime of a preview");
     const readOwn = async () => (await readServices(api)).filter(({ application }) => application === name);
     // Anything but a preview with a lifetime gets the cluster's refusal, and no question before it.
     if ((await readOwn()).some(({ expiresAt }) => expiresAt !== undefined))

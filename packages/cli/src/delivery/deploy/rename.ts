@@ -46,7 +46,7 @@ export const run: Run = (call, shell) => {
       shell.err(`note: ${advice}\n`);
       return exit.done;
     },
-    7,
+    "renames",
   );
 };
 

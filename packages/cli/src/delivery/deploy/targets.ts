@@ -17,7 +17,7 @@ const deploymentsRoute = listRoute("deployments", "list", "deployments", ({ id }
 const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
 
 export const withApplications = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature("applications", call, shell, use, 4);
+  withFeature("applications", call, shell, use, "applications");
 
 export const readServices = async (api: Api, query: ListQuery = {}): Promise<readonly ServiceShown[]> =>
   (await allItems(api, servicesRoute, query)).items;

@@ -56,9 +56,13 @@ const remedies: Readonly<Record<string, string>> = {
   ...Object.fromEntries(lacks.map((reason) => [reason, missing])),
   processor: "use an image for the nodes' processor, or add a node that has the image's; then deploy again",
   isolation: "fix that on a node, accept the risk, or use a container; then deploy again",
-  "level-7": "upgrade the agents (docs/guides/cluster/upgrades.md); then deploy again",
   "level-6": "upgrade the agents (docs/guides/cluster/upgrades.md), or leave the key out; then deploy again",
 };
+
+function remedyFor(reason: string): string | undefined {
+  const forOldAgents = "upgrade the agents (docs/guides/cluster/upgrades.md); then deploy again";
+  return remedies[reason] ?? (reason.startsWith("level-") ? forOldAgents : undefined);
+}
 
 /** Rolls it back, so that the corrected blueprint does not queue behind it, and throws. Returns if some node may still take it. */
 export async function giveUpIfUnrunnable(
@@ -71,7 +75,7 @@ export async function giveUpIfUnrunnable(
   const reasons = shown?.waiting?.reasons ?? [];
   // A release in place shares its workload with the instances that it is to replace.
   if (shown === null || shown.instances.some(({ revision }) => revision === shown.revision) || reasons.length === 0) return;
-  const hints = await Promise.all(reasons.map(async ({ reason }) => remedies[reason] ?? (await oversized(api, reason, shown))));
+  const hints = await Promise.all(reasons.map(async ({ reason }) => remedyFor(reason) ?? (await oversized(api, reason, shown))));
   if (hints.includes(undefined)) return;
   await clientOf(api).deployments.rollback(id, once({ body: { reason: "no node can run it" } }));
   const lines = [`${id} is rolled back: no node can run it`, ...reasons.map(({ text }) => `  ${printable(text)}`)];

@@ -7,4 +7,4 @@ import type { Shell } from "../../base/terminal/shell.ts";
 export const withServices =
   (use: (api: Api, call: Invocation, shell: Shell) => Promise<number>): Run =>
   (call, shell) =>
-    withFeature("services", call, shell, ({ api }) => use(api, call, shell), 4);
+    withFeature("services", call, shell, ({ api }) => use(api, call, shell), "names");

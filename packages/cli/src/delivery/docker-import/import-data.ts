@@ -8,7 +8,7 @@ import { tarEnd } from "@aether/node/internal/host/tar";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
@@ -55,7 +55,7 @@ export const run: Run = (call, shell) =>
 
 export async function importData(session: Session): Promise<void> {
   const { connection, call, shell } = session;
-  await requireFeatureLevel(connection.api, 7, "an import of data");
+  await requireFeature(connection.api, "dataImports", "an import of data");
   const shown = servicesNamed(await readServices(connection.api), call.arg("application"));
   const application = shown[0]?.application ?? "";
   const containers = await findProject(session, application);

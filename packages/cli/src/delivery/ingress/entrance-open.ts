@@ -1,7 +1,7 @@
-import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
+import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -37,7 +37,7 @@ async function open(api: Api, call: Invocation, nodes: readonly string[]): Promi
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
     const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
-    await requireFeatureLevel(api, 6, ...level6Flags(settings));
+    await requireFeature(api, "entranceOptions", ...listEntranceOptions(settings));
     await clientOf(api).entrances.open(node, once({ body: settings }));
     all.set(node, settings);
   }

@@ -15,7 +15,7 @@ export const withEntrances = (
   call: Invocation,
   shell: Shell,
   use: (connection: Connection) => Promise<number>,
-): Promise<number> => withFeature("entrances", call, shell, use, 4);
+): Promise<number> => withFeature("entrances", call, shell, use, "entrances");
 
 export const readEntrances = (api: Api) => clientOf(api).entrances.list();
 

@@ -2,7 +2,7 @@
 import { isNetwork } from "@aether/core/internal/delivery/ingress/settings";
 import type { Maintenance } from "@aether/core/internal/delivery/routing/spec";
 import { clientOf, once } from "../../base/context/api.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -27,7 +27,7 @@ export const off: Run = (call, shell) => change(call, shell, null);
 
 const change = (call: Invocation, shell: Shell, maintenance: Maintenance | null): Promise<number> =>
   withEntrances(call, shell, async ({ api }) => {
-    await requireFeatureLevel(api, 7, "maintenance");
+    await requireFeature(api, "routeControls", "maintenance");
     const given = call.arg("name");
     const named = servicesNamed(await readServices(api), given).map(({ name }) => name);
     const own = async () => (await readRoutings(api)).items.filter(({ service }) => named.includes(service));

@@ -24,5 +24,5 @@ export const run: Run = (call, shell) => {
     printResult(call, shell, { name, port, index }, `the route of port ${port} is removed`);
     return exit.done;
   };
-  return withFeature("VM routes", call, shell, remove, 7);
+  return withFeature("VM routes", call, shell, remove, "vmRoutes");
 };

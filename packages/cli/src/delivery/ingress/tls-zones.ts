@@ -2,7 +2,7 @@
 import type { AcmeZoneShown } from "@aether/core/internal/delivery/certificate/routes";
 import { AcmeZone } from "@aether/core/internal/delivery/certificate/zone-events";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -39,7 +39,7 @@ const withZones =
   (use: (api: Api, call: Invocation, shell: Shell) => Promise<void>): Run =>
   (call, shell) =>
     withEntrances(call, shell, async ({ api }) => {
-      await requireFeatureLevel(api, 7, "the DNS challenge");
+      await requireFeature(api, "dnsChallenge", "the DNS challenge");
       await use(api, call, shell);
       return exit.done;
     });

@@ -34,5 +34,5 @@ export const run: Run = (call, shell) =>
       }
       return exit.done;
     },
-    4,
+    "applications",
   );

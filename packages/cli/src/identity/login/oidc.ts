@@ -4,6 +4,7 @@ import { roleText } from "@aether/core/internal/identity/login/group-roles";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { Finding } from "@aether/core/internal/identity/login/routes";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -25,8 +26,8 @@ export const set: Run = async (call, shell) => {
   let provider = await parseProvider(call);
   return withOidc(call, shell, async (connection) => {
     // This comes before the first check, because an older member would not know these keys.
-    if (provider.clientSecret !== undefined) await requireLevel6(connection, "--client-secret");
-    if (provider.dashboard === true) await requireLevel6(connection, "--dashboard");
+    if (provider.clientSecret !== undefined) await requireLoginOptions(connection, "--client-secret");
+    if (provider.dashboard === true) await requireLoginOptions(connection, "--dashboard");
     let { findings } = await checkProvider(connection, provider);
     // Entra ID refuses a login that asks for this scope, and sends the claim without it.
     if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
@@ -136,9 +137,10 @@ async function readAuthorities(path: string): Promise<string> {
   throw usage(`${path} is no certificate in PEM`, "to convert one: openssl x509 -inform der -in FILE");
 }
 
-async function requireLevel6({ api }: Connection, flag: string): Promise<void> {
+async function requireLoginOptions({ api }: Connection, flag: string): Promise<void> {
   const { featureLevel = 1 } = await clientOf(api).health.member();
-  if (featureLevel < 6) throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
+  if (!levelSupports(featureLevel, "loginOptions"))
+    throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
 }
 
 const savedProvider = async ({ api }: Connection): Promise<OidcProvider> => (await clientOf(api).oidc.get()).provider;
@@ -174,4 +176,4 @@ function handOut(command: string, addresses: readonly string[]): string {
 }
 
 const withOidc = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
-  withFeature("logins", call, shell, use, 4);
+  withFeature("logins", call, shell, use, "logins");

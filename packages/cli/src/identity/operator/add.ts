@@ -6,7 +6,7 @@ import { makeKeyPair } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once } from "../../base/context/api.ts";
 import { importHint, writeAccess } from "../../base/context/access-file.ts";
 import { connect } from "../../base/context/connection.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -27,7 +27,7 @@ export const run: Run = async (call, shell) => {
   const { context, api } = connection;
   const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
   const { index, certificate } = await writeAccess(file, shell, async () => {
-    if (isProgram) await requireFeatureLevel(api, 7, "--program");
+    if (isProgram) await requireFeature(api, "programIdentities", "--program");
     const { publicKey, privateKey: key } = makeKeyPair();
     const ca = await readCaCertificate(context.ca);
     const options = once({ body: { name, role, days, publicKey, ...(isProgram && { program: true }) } });

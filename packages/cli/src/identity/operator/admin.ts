@@ -16,7 +16,7 @@ export const run: Run = async (call, shell) => {
     shell,
     (connection) =>
       changeOperators(connection, shell.home, () => clientOf(connection.api).operators.setAdmin(name, once({ body: { admin } }))),
-    6,
+    "admins",
   );
   printResult(call, shell, { name, admin, index, changed }, `${name} is ${admin ? "an" : "no"} admin`);
   return exit.done;

@@ -58,7 +58,6 @@ interface Rotating {
   readonly givenSecret: Options["givenSecret"];
 }
 
-const rotationFeatureLevel = 4;
 const followMsDefault = 120_000;
 const pollMs = 250;
 
@@ -66,7 +65,7 @@ export const run: Run = async (call, shell) => {
   const options = await readOptions(call);
   const use = (connection: Connection) => carryOut({ call, shell, connection, givenSecret: options.givenSecret }, options);
   // `withFeature` connects, and explains the refusal of a cluster that is too old for rotations.
-  return withFeature("rotations of the cluster secret", call, shell, use, rotationFeatureLevel);
+  return withFeature("rotations of the cluster secret", call, shell, use, "secretRotation");
 };
 
 async function readOptions(call: Invocation): Promise<Options> {

@@ -29,7 +29,7 @@ const listedMax = 30;
 const evidenceLinesMax = 15;
 
 export async function withOperations(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withFeature("operations", call, shell, ({ api }) => use(api), 6);
+  await withFeature("operations", call, shell, ({ api }) => use(api), "operations");
   return exit.done;
 }
 

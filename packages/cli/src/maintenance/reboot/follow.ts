@@ -14,7 +14,7 @@ import { watchToEnd } from "../operation/follow.ts";
 export type RebootNode = RebootAnswer["nodes"][number];
 
 export async function withReboots(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withFeature("reboots", call, shell, ({ api }) => use(api), 5);
+  await withFeature("reboots", call, shell, ({ api }) => use(api), "reboots");
   return exit.done;
 }
 

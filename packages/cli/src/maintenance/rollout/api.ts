@@ -16,7 +16,7 @@ export interface PlanOptions {
 export type Verb = (api: Api, call: Invocation, shell: Shell) => Promise<void>;
 
 export async function withRollouts(call: Invocation, shell: Shell, use: Verb): Promise<number> {
-  await withFeature("rollouts", call, shell, ({ api }) => use(api, call, shell), 6);
+  await withFeature("rollouts", call, shell, ({ api }) => use(api, call, shell), "rollouts");
   return exit.done;
 }
 

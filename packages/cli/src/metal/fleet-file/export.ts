@@ -40,7 +40,13 @@ const exportObjects: Run = async (call, shell) => {
     throw usage("-o json and --schema print JSON", "leave --format out");
   if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);
   else {
-    const { objects } = await withFeature("fleet files", call, shell, ({ api }) => clientOf(api).declarations.all(), 5);
+    const { objects } = await withFeature(
+      "fleet files",
+      call,
+      shell,
+      ({ api }) => clientOf(api).declarations.all(),
+      "fleetFiles",
+    );
     shell.out(exportFleet(objects, format));
   }
   return exit.done;

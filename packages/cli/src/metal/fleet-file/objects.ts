@@ -55,7 +55,7 @@ export const completedNames = (kind: Kind, call: Invocation, shell: Shell, timeo
 export const list =
   ({ kind, plural }: Listed): Run =>
   async (call, shell) => {
-    const objects = await withFeature(plural, call, shell, ({ api }) => declaredObjects(api, kind), 5);
+    const objects = await withFeature(plural, call, shell, ({ api }) => declaredObjects(api, kind), "fleetFiles");
     const own = Object.entries(cells[kind]) as readonly (readonly [string, (spec: object) => string])[];
     const columns: readonly Column<Declared>[] = [
       { title: "NAME", cell: ({ name }) => name },
@@ -77,7 +77,7 @@ export const show =
   ({ kind, noun, plural }: Listed): Run =>
   async (call, shell) => {
     const name = parseName(call, GroupName);
-    const object = await withFeature(plural, call, shell, ({ api }) => clientOf(api).declarations.get(kind, name), 5);
+    const object = await withFeature(plural, call, shell, ({ api }) => clientOf(api).declarations.get(kind, name), "fleetFiles");
     const facts = factLines({
       name,
       version: String(object.version),

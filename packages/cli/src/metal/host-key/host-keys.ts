@@ -15,7 +15,7 @@ const route = listRoute("hostKeys", "list", "hostKeys", ({ node }) => node);
 const whoHasKeys = "a node has one if its host has sshd, and its agent and the cluster are of release 0.7.0 or later";
 
 const withHostKeys = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withFeature("SSH host keys", call, shell, ({ api }) => use(api), 7);
+  withFeature("SSH host keys", call, shell, ({ api }) => use(api), "hostKeys");
 
 export const knownHosts: Run = async (call, shell) => {
   const { index, items } = await withHostKeys(call, shell, (api) => allItems(api, route));

@@ -16,7 +16,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 
 export const withImages = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature("machines", call, shell, use, 5);
+  withFeature("machines", call, shell, use, "machines");
 
 /** Fails before anything is downloaded if the cluster is too old for image tokens, or the caller lacks the permission. */
 export const requireImageTokens = (api: Api): Promise<unknown> => clientOf(api).imageTokens.list({ query: { limit: 1 } });

@@ -18,7 +18,7 @@ export function readMachine(api: Api, given: string, stale = false): Promise<Mac
 }
 
 export async function withMachines(call: Invocation, shell: Shell, use: (api: Api) => Promise<unknown>): Promise<number> {
-  await withFeature("machines", call, shell, ({ api }) => use(api), 5);
+  await withFeature("machines", call, shell, ({ api }) => use(api), "machines");
   return exit.done;
 }
 

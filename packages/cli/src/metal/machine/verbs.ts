@@ -173,7 +173,7 @@ const withTestedMachine = (call: Invocation, shell: Shell, use: (api: Api, name:
       await use(api, (await readMachine(api, call.arg("machine"))).name);
       return exit.done;
     },
-    7,
+    "hardwareTests",
   );
 
 export const test: Run = (call, shell) =>

@@ -1,5 +1,6 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
-import { alertsFeatureLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
+import { asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import type { Why } from "@aether/core/internal/monitoring/why/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
@@ -41,10 +42,10 @@ const table = <Row>(
 export const list = withAlerts(async (api, call, shell) => {
   const answer = await clientOf(api).alerts.list({ query: readQuery(call) });
   // Below this feature level no rule is evaluated, so an empty list must not look like good news.
-  if (answer.alerts.length === 0 && ((await clientOf(api).health.member()).featureLevel ?? 1) < alertsFeatureLevel)
+  if (answer.alerts.length === 0 && !levelSupports((await clientOf(api).health.member()).featureLevel, "alerts"))
     throw new Failure(
       exit.rejected,
-      `alerts need feature level ${alertsFeatureLevel}, and this cluster is below it`,
+      `alerts need feature level ${levelFor("alerts")}, and this cluster is below it`,
       "see: aether cluster upgrade --help",
     );
   const columns: readonly Column<AlertShown>[] = [

@@ -1,7 +1,7 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { members as memberTable } from "@aether/core/internal/cluster/member/state";
-import { alertsFeatureLevel } from "@aether/core/internal/monitoring/alert/names";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
@@ -39,8 +39,8 @@ export const run: Run = async (call, shell) => {
   const isStale = memberVerdict !== null && !memberVerdict.quorum.holds;
   printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
   if (isStale) shell.err(staleNote);
-  if ((view.featureLevel ?? alertsFeatureLevel) < alertsFeatureLevel)
-    shell.err(`note: only members are checked; alerts need feature level ${alertsFeatureLevel}\n`);
+  if (view.featureLevel !== undefined && !levelSupports(view.featureLevel, "alerts"))
+    shell.err(`note: only members are checked; alerts need feature level ${levelFor("alerts")}\n`);
   for (const note of memberVerdict?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
   if (verdict.status === "down") return exit.notReady;
   const isToleratedWarning = verdict.status === "warning" && call.text("fail-on") === "critical";

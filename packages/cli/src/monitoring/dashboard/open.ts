@@ -29,7 +29,7 @@ export const run: Run = async (call, shell) => {
     context,
     link: await clientOf(api).dashboard.link({ body, idempotencyKey: randomUUID() }).catch(explainQuorum),
   });
-  const { context, link } = await withFeature("dashboards", call, shell, ask, 5);
+  const { context, link } = await withFeature("dashboards", call, shell, ask, "dashboard");
   // The member's loopback link works here only if this computer reaches the member at that same address.
   const isHere =
     link.origin?.startsWith("http:") === true && context.endpoints.some((one) => dashboardOriginOf(one) === link.origin);
@@ -60,7 +60,7 @@ async function endSession(call: Invocation, shell: Shell, id: string): Promise<v
         if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
         return clientOf(api).dashboard.revoke(id, { idempotencyKey: randomUUID() });
       });
-  const isEnded = withFeature("dashboards", call, shell, revoke, 5).then(
+  const isEnded = withFeature("dashboards", call, shell, revoke, "dashboard").then(
     () => true,
     (error: unknown) => error instanceof Failure && error.reason === "not_found",
   );

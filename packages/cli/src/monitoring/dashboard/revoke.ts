@@ -26,7 +26,7 @@ export const run: Run = async (call, shell) => {
     }
     return ids;
   };
-  const revoked = await withFeature("dashboards", call, shell, revoke, 5);
+  const revoked = await withFeature("dashboards", call, shell, revoke, "dashboard");
   printResult(call, shell, { revoked }, `revoked ${id === undefined ? counted(revoked.length, "session") : `session ${id}`}`);
   return exit.done;
 };

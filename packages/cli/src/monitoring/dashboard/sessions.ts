@@ -10,7 +10,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 export const readSessions = (api: Api) => clientOf(api).dashboard.list();
 
 export const run: Run = async (call, shell) => {
-  const answer = await withFeature("dashboards", call, shell, ({ api }) => readSessions(api), 5);
+  const answer = await withFeature("dashboards", call, shell, ({ api }) => readSessions(api), "dashboard");
   if (call.output === "json") shell.out(`${JSON.stringify(answer)}\n`);
   else if (answer.sessions.length === 0) shell.err("nobody is signed in; to open the dashboard: aether dashboard\n");
   else shell.out(renderTable(columns, answer.sessions, call.output === "wide", shell.columns));

@@ -1,6 +1,5 @@
 /** `aether cluster log-sink …`. */
 import { OtlpTarget, type LogSinkTarget } from "@aether/core/internal/monitoring/log-sink/events";
-import { logSinkFeatureLevel } from "@aether/core/internal/monitoring/log-sink/protocol";
 import type { LogSinkAnswer, Nodes } from "@aether/core/internal/monitoring/log-sink/status";
 import { SinkName } from "@aether/core/internal/monitoring/sink/fields";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -21,7 +20,7 @@ const help = "see: aether cluster log-sink set --help";
 const command =
   (run: (api: Api, call: Invocation, shell: Shell) => Promise<readonly [json: object, text: string]>): Run =>
   async (call, shell) => {
-    const result = await withFeature("log sinks", call, shell, ({ api }) => run(api, call, shell), logSinkFeatureLevel);
+    const result = await withFeature("log sinks", call, shell, ({ api }) => run(api, call, shell), "logSinks");
     printResult(call, shell, ...result);
     return exit.done;
   };

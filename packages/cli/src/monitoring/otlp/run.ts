@@ -22,7 +22,7 @@ const command =
         printResult(call, shell, ...(await run(api, call)));
         return exit.done;
       },
-      5,
+      "telemetryHistory",
     );
 
 export const set = command(async (api, call) => {

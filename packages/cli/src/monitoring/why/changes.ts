@@ -31,7 +31,7 @@ export const showChanges: Run = (call, shell) => {
       printResult(call, shell, answer, formatChanges(answer, from).map(printable).join("\n"));
       return answer.count > 0 ? exit.differs : exit.done;
     },
-    7,
+    "explanations",
   );
 };
 

@@ -21,5 +21,5 @@ export const run: Run = (call, shell) =>
       printResult(call, shell, answer, formatWhy(answer, shell.paint).join("\n"));
       return exit.done;
     },
-    7,
+    "explanations",
   );

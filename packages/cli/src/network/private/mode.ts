@@ -3,14 +3,13 @@ import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands
 import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
 import {
   networkDefaults,
-  networkFeatureLevel,
   networkSectionIn,
   networkSettingsIn,
   type NetworkMode,
 } from "@aether/core/internal/config/network-settings";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { formatRefusals } from "../../base/placement/refusals.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -54,7 +53,7 @@ export const enforce: Run = (call, shell) =>
 
 /** `approve` throws to leave the mode as it is. It is not called for a cluster that has the mode. */
 async function setMode(api: Api, shell: Shell, mode: NetworkMode, approve: (status: NetworkStatus) => Promise<void>) {
-  await requireFeatureLevel(api, networkFeatureLevel, "the private network");
+  await requireFeature(api, "privateNetwork", "the private network");
   const client = clientOf(api);
   const { name, configuration, configurationIndex = 0 } = await client.cluster.get();
   const network = networkSectionIn(configuration);

@@ -25,7 +25,7 @@ const watch = "the leader keeps trying; see: aether cluster audit sink list";
 const command =
   (run: (api: Api, call: Invocation, shell: Shell) => Promise<readonly [json: object, text: string]>): Run =>
   async (call, shell) => {
-    printResult(call, shell, ...(await withFeature("audit sinks", call, shell, ({ api }) => run(api, call, shell), 6)));
+    printResult(call, shell, ...(await withFeature("audit sinks", call, shell, ({ api }) => run(api, call, shell), "sites")));
     return exit.done;
   };
 

@@ -33,7 +33,7 @@ export const connect: Run = async (call, shell) => {
     const state = await awaitDelivery(site.api, call.duration("timeout") ?? 60_000);
     printResult(call, shell, state, `${site.context.cluster.name} reports to ${hub ?? addresses.join(", ")}`);
   };
-  await withFeature("sites", call, shell, use, 6);
+  await withFeature("sites", call, shell, use, "sites");
   return exit.done;
 };
 
@@ -54,7 +54,7 @@ async function addAtHub(site: Connection, hub: string, call: Invocation, shell: 
     // Read after the request, with which the context has followed a rotation.
     return { addresses: context.endpoints.map(agentAddressOf), ca: await readCa(context.ca) };
   };
-  return withFeature("sites", { ...call, text }, shell, add, 6);
+  return withFeature("sites", { ...call, text }, shell, add, "sites");
 }
 
 function withReplaceHint(error: unknown): never {
@@ -93,7 +93,7 @@ export const disconnect: Run = async (call, shell) => {
       `${name} reports to no hub; the hub lists it as silent until: aether site remove ${name}`,
     );
   };
-  await withFeature("sites", call, shell, use, 6);
+  await withFeature("sites", call, shell, use, "sites");
   return exit.done;
 };
 
@@ -104,6 +104,6 @@ export const remove: Run = async (call, shell) => {
     const { index } = await clientOf(api).sites.remove(name, once());
     printResult(call, shell, { index, name }, `removed site ${name}`);
   };
-  await withFeature("sites", call, shell, use, 6);
+  await withFeature("sites", call, shell, use, "sites");
   return exit.done;
 };

@@ -33,7 +33,7 @@ export const exportSummary: Run = async (call, shell) => {
       `wrote ${file}, with key ${key}; the hub takes it with site add at first, then with site import`,
     );
   };
-  await withFeature("sites", call, shell, use, 6);
+  await withFeature("sites", call, shell, use, "sites");
   return exit.done;
 };
 
@@ -75,7 +75,7 @@ async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Sen
     const message = files.length > 1 ? `${failures.length} of ${files.length} files were refused` : printable(first.message);
     throw new Failure(first.code, message, first.hint, first.reason);
   };
-  return withFeature("sites", call, shell, use, 6);
+  return withFeature("sites", call, shell, use, "sites");
 }
 
 async function readEnvelope(file: string) {

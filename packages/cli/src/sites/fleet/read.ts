@@ -18,7 +18,13 @@ import { humanDuration, renderTable, type Column } from "../../base/terminal/tab
 const worstFirst = ["critical", "unknown", "warning", "healthy"];
 
 export const list: Run = async (call, shell) => {
-  const listed = await withFeature("sites", call, shell, ({ api }) => clientOf(api).sites.list({ query: readQuery(call) }), 6);
+  const listed = await withFeature(
+    "sites",
+    call,
+    shell,
+    ({ api }) => clientOf(api).sites.list({ query: readQuery(call) }),
+    "sites",
+  );
   const isWanted = ({ name, health }: SiteListed): boolean =>
     matchesList(name, call.args["pattern"] ?? "*") && !(call.switched("unhealthy") && health === "healthy");
   const sites = listed.sites.filter(isWanted);
@@ -86,11 +92,11 @@ export const show: Run = async (call, shell) => {
   const name = call.args["name"];
   const query = readQuery(call);
   if (name !== undefined) {
-    const site = await withFeature("sites", call, shell, ({ api }) => clientOf(api).sites.get(name, { query }), 6);
+    const site = await withFeature("sites", call, shell, ({ api }) => clientOf(api).sites.get(name, { query }), "sites");
     printResult(call, shell, site, siteLines(site).map(printable).join("\n"));
     return exit.done;
   }
-  const hub = await withFeature("sites", call, shell, ({ api }) => clientOf(api).siteHub.get({ query }), 6);
+  const hub = await withFeature("sites", call, shell, ({ api }) => clientOf(api).siteHub.get({ query }), "sites");
   const state = `hub ${hub.addresses.join(", ")}: ${hub.state} since ${momentText(hub.since)} UTC`;
   printResult(call, shell, hub, hub.fault === "" ? state : `${state}\n${printable(hub.fault)}`);
   return exit.done;

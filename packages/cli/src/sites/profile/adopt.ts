@@ -36,7 +36,7 @@ export const run: Run = async (call, shell) => {
     const outcome = plan.isAdopted ? `has ${what} already${changed ? ", now with these signatures" : ""}` : `has adopted ${what}`;
     printResult(call, shell, { ...plan, isAdopted: true, index, changed }, `${context.cluster.name} ${outcome}`);
   };
-  await withFeature("profiles", call, shell, adopt, 6);
+  await withFeature("profiles", call, shell, adopt, "sites");
   return exit.done;
 };
 

@@ -14,7 +14,7 @@ export const deviationLines = (deviations: ProfilePlan["deviations"], heading: s
   deviations.length === 0 ? [] : [`${heading}:`, ...deviations.map(({ key, text }) => `  ${key}: ${text}`)];
 
 export const show: Run = async (call, shell) => {
-  const shown = await withFeature("profiles", call, shell, ({ api }) => clientOf(api).siteProfile.get(), 6);
+  const shown = await withFeature("profiles", call, shell, ({ api }) => clientOf(api).siteProfile.get(), "sites");
   const { name, version, digest, by, at, deviations } = shown;
   const lines = [
     `version ${version} of ${name} (${digest}), adopted by ${by} at ${momentText(at)} UTC`,
@@ -34,7 +34,7 @@ const whoMay: Readonly<Record<RiskClass, string>> = {
 };
 
 export const listGates: Run = async (call, shell) => {
-  const gates = await withFeature("gates", call, shell, ({ api }) => clientOf(api).siteProfile.gates(), 6);
+  const gates = await withFeature("gates", call, shell, ({ api }) => clientOf(api).siteProfile.gates(), "sites");
   const columns: readonly Column<(typeof gates.operations)[number]>[] = [
     { title: "OPERATION", cell: ({ name }) => name },
     { title: "CLASS", cell: (row) => row.class },

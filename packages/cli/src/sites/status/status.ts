@@ -21,7 +21,13 @@ interface Row {
 }
 
 export const run: Run = async (call, shell) => {
-  const status = await withFeature("sites", call, shell, ({ api }) => clientOf(api).siteStatus.get({ timeoutMs: 15_000 }), 6);
+  const status = await withFeature(
+    "sites",
+    call,
+    shell,
+    ({ api }) => clientOf(api).siteStatus.get({ timeoutMs: 15_000 }),
+    "sites",
+  );
   const table = renderTable(columns, status.nodes.flatMap(rowsOf), false, shell.columns).trimEnd();
   const problems = status.problems.map(({ node, text }) => `  ${node}: ${printable(text)}`);
   const body = status.nodes.length === 0 ? "no agent has joined yet; to add one: aether agent token create" : table;

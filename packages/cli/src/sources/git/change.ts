@@ -5,7 +5,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports, requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -58,7 +58,7 @@ async function store(
   shell: Shell,
 ) {
   const spec = await withSupportedForge(api, given, call);
-  if (spec.appName !== undefined) await requireFeatureLevel(api, 7, "--app-name");
+  if (spec.appName !== undefined) await requireFeature(api, "applicationCopies", "--app-name");
   let isChanged = false;
   for (const [path, value] of secrets) {
     const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));
@@ -81,7 +81,8 @@ async function store(
 
 /** Below feature level 7 a status has no log lines. Only a person who has asked for them is refused. */
 async function withSupportedForge(api: Api, spec: SourceSpec, call: Invocation): Promise<SourceSpec> {
-  if (spec.forge?.logs !== true || call.text("forge-logs") !== undefined || (await readFeatureLevel(api)) >= 7) return spec;
+  if (spec.forge?.logs !== true || call.text("forge-logs") !== undefined || (await clusterSupports(api, "forgeLogs")))
+    return spec;
   const { logs: _logs, ...forge } = spec.forge;
   return { ...spec, forge };
 }

@@ -6,7 +6,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export const withGit = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withFeature("git sources", call, shell, ({ api }) => use(api), 6);
+  withFeature("git sources", call, shell, ({ api }) => use(api), "gitSources");
 
 /** The source that the command names, or the only one. */
 export const withSource = <A>(

@@ -25,7 +25,7 @@ export interface Source {
 }
 
 export const withVmBackups = (use: (session: MachineSession) => Promise<void>): Run =>
-  withMachine(use, "backups of whole machines", 7);
+  withMachine(use, "backups of whole machines", "vmBackups");
 
 export const holdsText = ({ consistency }: Pick<Backup, "consistency">): string =>
   ({ stopped: "the machine was off", frozen: "frozen by the guest agent" })[consistency as string] ?? "crash-consistent";

@@ -1,4 +1,5 @@
 /** What the commands on a machine's snapshots share. */
+import type { Feature } from "@aether/core/internal/kernel/features";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import type { VmSnapshotShown } from "@aether/core/internal/storage/vm-snapshot/routes";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -18,7 +19,7 @@ export interface MachineSession extends Session {
 }
 
 export const withMachine =
-  (use: (session: MachineSession) => Promise<void>, things = "snapshots of machines", level = 6): Run =>
+  (use: (session: MachineSession) => Promise<void>, things = "snapshots of machines", feature: Feature = "vmSnapshots"): Run =>
   async (call, shell) => {
     const word = call.arg("workload");
     const [, workload, slot] = /^([a-z][a-z0-9-]{0,39})(\.[\w-]{1,63})?$/.exec(word) ?? [];
@@ -26,7 +27,7 @@ export const withMachine =
       throw usage(`${JSON.stringify(word.slice(0, 60))} is no name of a workload`, "see: aether workload list");
     const run = (connection: Connection) =>
       use({ connection, api: connection.api, context: connection.context, call, shell, workload, given: slot && word });
-    await withFeature(things, call, shell, run, level);
+    await withFeature(things, call, shell, run, feature);
     return exit.done;
   };
 

@@ -25,9 +25,13 @@ export interface Session {
 export const withBackups =
   (use: (session: Session) => Promise<void>): Run =>
   (call, shell) =>
-    withFeature("backups of volumes", call, shell, ({ api, context }) => use({ api, context, call, shell }), 4).then(
-      () => exit.done,
-    );
+    withFeature(
+      "backups of volumes",
+      call,
+      shell,
+      ({ api, context }) => use({ api, context, call, shell }),
+      "volumeBackups",
+    ).then(() => exit.done);
 
 export function checkedVolume(id: string): string {
   if (anyVolumeIdPattern.test(id)) return id;

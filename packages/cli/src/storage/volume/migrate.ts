@@ -42,7 +42,7 @@ export const run: Run = async (call, shell) => {
     shell.err(`${planText(plan)}\n`);
     await follow(api, id, volume, call, shell);
   };
-  await withFeature("volume migrations", call, shell, ({ api }) => migrate(api), 6);
+  await withFeature("volume migrations", call, shell, ({ api }) => migrate(api), "volumeMigration");
   return exit.done;
 };
 

@@ -2,6 +2,7 @@ import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -11,7 +12,6 @@ import { checkedSnapshot, checkedVolume, readCatalog, runJob, withBackups, type 
 import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
 import { restoreHere } from "./restore-here.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
 interface Choice {
@@ -29,7 +29,7 @@ export const run = withBackups(async (session) => {
   if (to !== undefined) return await restoreHere(session, id, path, to);
   // A script's empty variable must not turn the restore of one path into that of the whole volume.
   if (call.text("path") !== undefined && path === "") throw usage("--path names the whole volume", "for that, leave out --path");
-  if (path !== "") await requireFeatureLevel(api, 7, "--path");
+  if (path !== "") await requireFeature(api, "backupTools", "--path");
   const { task, what } = await chooseSource(session, id, path);
   const volume = await readVolume(api, id);
   const { restorePlan } = await readCatalog(api, id);

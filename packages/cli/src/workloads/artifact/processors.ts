@@ -1,7 +1,8 @@
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 
@@ -22,7 +23,8 @@ export async function readKnownProcessors(api: Api, pool: string, inUse: readonl
 
 /** An older agent bids for no workload that has the key `processors`. */
 export const knowsProcessorsKey = async (api: Api, pool: string): Promise<boolean> =>
-  (await readFeatureLevel(api)) >= 7 && (await readPool(api, pool)).every(({ agent }) => (agent?.level ?? 0) >= 7);
+  (await clusterSupports(api, "processors")) &&
+  (await readPool(api, pool)).every(({ agent }) => levelSupports(agent?.level, "processors"));
 
 const readPool = async (api: Api, pool: string) => (await readActiveAgents(api)).filter(({ agent }) => agent?.pool === pool);
 

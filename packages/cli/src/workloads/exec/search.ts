@@ -3,13 +3,12 @@
  * and this command merges the nodes. A node that fails does not keep the others' lines from being printed.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { logsFeatureLevel } from "@aether/core/internal/config/log-settings";
 import { mergeByTime } from "@aether/core/internal/workloads/logs/merge";
 import { isOfInstance } from "@aether/core/internal/workloads/logs/search";
 import type { LogSources } from "@aether/core/internal/workloads/logs/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { StaleReads } from "../../base/context/stale-reads.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -38,7 +37,7 @@ export async function search(
   // "web.1" names a slot, and "web.1.3f9c1e5a" a placement.
   const instance = given?.split(".").length === 2 ? given.split(".")[1] : given;
   const request = { ...parseFilters(call, Date.now()), isApplication, instance, only };
-  await requireFeatureLevel(api, logsFeatureLevel, "a search of logs");
+  await requireFeature(api, "logSearch", "a search of logs");
   const readSources = (forgotten: boolean): Promise<LogSources> =>
     clientOf(api).workloads.logSources(name, { query: { application: `${isApplication}`, forgotten: `${forgotten}` } });
   const sources = await readSources(only === undefined);

@@ -40,7 +40,7 @@ export const run: Run = async (call, shell) => {
         `${instance.name} has migrated from ${moved.from} to ${moved.to} in ${took}${pause}${checksum}`,
       );
     },
-    6,
+    "liveMigration",
   );
   return exit.done;
 };

@@ -5,4 +5,4 @@ import type { Shell } from "../../base/terminal/shell.ts";
 
 /** Runs `use` with a connection. A cluster below feature level 4 is reported as too old for secrets. */
 export const withSecrets = (call: Invocation, shell: Shell, use: (api: Api) => Promise<number>): ReturnType<Run> =>
-  withFeature("secrets", call, shell, ({ api }) => use(api), 4);
+  withFeature("secrets", call, shell, ({ api }) => use(api), "secrets");

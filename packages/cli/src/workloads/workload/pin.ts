@@ -1,13 +1,13 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { parentOf } from "@aether/core/internal/storage/job/state";
 import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { listCheckedUses } from "@aether/core/internal/workloads/spec/feature-level";
 import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
-import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
-import { level7Keys } from "@aether/core/internal/workloads/spec/level7";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
@@ -16,7 +16,7 @@ import { knowsProcessorsKey, readKnownProcessors, readProcessors } from "../arti
 import { expectCommand, expectRunnable, type OnlyOn, type Processors } from "../artifact/runnable.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { clusterSupports, readFeatureLevel, requireFeatures } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { nullIfNotFound, readWorkload } from "../../base/placement/read.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
@@ -113,8 +113,8 @@ const rememberIn =
 
 async function requireLevels(api: Api, spec: WorkloadSpec, known: Pins): Promise<void> {
   const remembered = rememberIn(known);
-  await remembered(level6Keys(spec), () => requireFeatureLevel(api, 6, ...level6Keys(spec)));
-  await remembered(level7Keys(spec), () => requireFeatureLevel(api, 7, ...level7Keys(spec)));
+  const uses = listCheckedUses(spec);
+  await remembered(uses, () => requireFeatures(api, uses));
 }
 
 const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: string, processors: OnlyOn) =>
@@ -122,7 +122,7 @@ const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: stri
 
 /** Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
 async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, api: Api): Promise<WorkloadSpec> {
-  const spec = limitsRollouts === true && (await readFeatureLevel(api)) >= 6 ? { ...plain, limitsRollouts } : plain;
+  const spec = limitsRollouts === true && (await clusterSupports(api, "rollouts")) ? { ...plain, limitsRollouts } : plain;
   return fitSignalToLevel(spec, () => readFeatureLevel(api));
 }
 
@@ -141,7 +141,7 @@ const pinStored = (connection: Connection, file: ParsedWorkload["file"], { key, 
 /** `workload` is an id or a full name. A member below feature level 7 resolves no names, and gives no machine another driver. */
 export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
   const featureLevel = await readFeatureLevel(api);
-  const id = workload.includes("/") ? featureLevel >= 7 && (await findId(api, workload)) : workload;
+  const id = workload.includes("/") ? levelSupports(featureLevel, "scopedNames") && (await findId(api, workload)) : workload;
   const shown = typeof id === "string" ? await readWorkload(api, id).catch(nullIfNotFound) : null;
   if (shown === null) return { featureLevel, existing: undefined };
   // The API does not say whether the volume of an instance that does not run has data.

@@ -40,7 +40,7 @@ export const run: Run = (call, shell) => {
       }
       return exit.done;
     },
-    6,
+    "instanceFigures",
   );
 };
 

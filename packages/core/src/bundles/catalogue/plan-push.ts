@@ -1,15 +1,16 @@
 /** Whether the depot takes a bundle, and what it lacks of it. A push asks before it sends a blob, and its command asks again. */
 import { hash } from "node:crypto";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
 import { checkSignature } from "../../identity/signature/trust.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
 import { artifacts, artifactsMax } from "../../workloads/artifact/state.ts";
 import { parseRoleIndex } from "../format/parse-index.ts";
 import { listBlobs, type BlobRef, type RoleIndex } from "../format/role-index.ts";
-import { RoleBundlePushed, type RoleBundle } from "./events.ts";
+import { type RoleBundle } from "./events.ts";
 import { bundleText, depotLimits } from "./names.ts";
 import { roleBundles, versionsOf } from "./state.ts";
 
@@ -23,12 +24,7 @@ export interface PushPlan {
 const namespace = "aether-bundle";
 
 export function planPush(world: World, text: string, given: readonly string[], now: number): PushPlan | Rejection {
-  if (featureLevelOf(world) < RoleBundlePushed.level)
-    return reject(
-      "feature_level",
-      "role bundles need feature level 6, and this cluster is below it",
-      "see: aether cluster upgrade --help",
-    );
+  if (!supports(world, "roleBundles")) return refuseFeature("roleBundles");
   const indexBytes = Buffer.from(text);
   const id = `sha256:${hash("sha256", indexBytes)}`;
   const index = parseRoleIndex(indexBytes);

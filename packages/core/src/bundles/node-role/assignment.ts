@@ -1,6 +1,6 @@
 /** Keeps a `node-role` row for each node that has a role, and chooses the bundle that a bare host installs. */
 import { agents } from "../../cluster/agent/state.ts";
-import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
+import { clusters, supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -23,7 +23,7 @@ export const nodeRoleController: Controller = {
   // Late for `node`: `isMemberNode` needs the row only for a member whose name is not of the form `n1`.
   watches: [...ofNodes, ...ofAll].map(({ name }) => name),
   reconcile(world, wakeup) {
-    if (featureLevelOf(world) < NodeRoleAssigned.level) return [];
+    if (!supports(world, "roleBundles")) return [];
     const isAll = wakeup.sweep || ofAll.some(({ name }) => changedIds(wakeup, name).length > 0);
     const nodes = isAll
       ? [...world.all(agents), ...world.all(nodeRoles)].map(({ id }) => id)

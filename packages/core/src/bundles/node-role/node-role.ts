@@ -1,5 +1,6 @@
 /** The noun `node-role`. It is in no backup: labels and classes are, and agents report again. */
 import type { SecretGrant } from "../../kernel/domain.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
@@ -8,7 +9,7 @@ import { nodeRoleController } from "./assignment.ts";
 import { ReportNodeRole } from "./commands.ts";
 import { roleDrift, roleMissing } from "./conditions.ts";
 import { nodeRoleRules } from "./decide.ts";
-import { NodeRoleAssigned, nodeRoleEvents } from "./events.ts";
+import { nodeRoleEvents } from "./events.ts";
 import { passwordPath } from "./password.ts";
 import { nodeRoleRoutes } from "./routes.ts";
 import { evolveNodeRole, nodeRoles, readableRoleOf, type NodeRoleRow } from "./state.ts";
@@ -26,7 +27,7 @@ const view: NounView<NodeRoleRow, NodeRoleView> = {
   key: rolesInView,
   to: "self",
   follows: roleBundles.name,
-  needs: () => NodeRoleAssigned.level,
+  needs: () => levelFor("roleBundles"),
   render: (row, _level, world) => ({ role: row.role, offer: findOffer(world, row) }),
   receipt: ReportNodeRole.type,
 };

@@ -1,6 +1,6 @@
 /** A row for each node that has a role (docs/internals/bundles/depot.md). */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
@@ -9,7 +9,7 @@ import { nodeSystems } from "../../maintenance/rollout/state.ts";
 import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
 import type { RoleBundle } from "../catalogue/events.ts";
 import { isBlobOf, roleBundles, roleLabel } from "../catalogue/state.ts";
-import { NodeRoleAssigned, type NodeRoleEvent, type RoleReport, type RoleStep } from "./events.ts";
+import { type NodeRoleEvent, type RoleReport, type RoleStep } from "./events.ts";
 
 export interface NodeRoleRow {
   readonly role: string;
@@ -64,7 +64,7 @@ export function roleOf(world: World, node: string): string | undefined {
  */
 export function lacksRole(world: World, node: string): boolean {
   const role = roleOf(world, node);
-  if (role === undefined || isMemberNode(world, node) || featureLevelOf(world) < NodeRoleAssigned.level) return false;
+  if (role === undefined || isMemberNode(world, node) || !supports(world, "roleBundles")) return false;
   const row = world.get(nodeRoles, node)?.row;
   return row?.report?.installed?.role !== role || row.incarnation !== world.get(agents, node)?.row.incarnation;
 }

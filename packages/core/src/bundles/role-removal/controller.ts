@@ -3,7 +3,7 @@
  * that taking the role away a second time removes nothing unless somebody asks again.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
+import { clusters, supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -25,7 +25,7 @@ export const roleRemovalController: Controller = {
   // Late for `node-reboot`, `operation`, `operation-target`, `reboot`: a class's removal waits while one of them holds the node.
   watches: [...ofNodes, ...ofAll].map(({ name }) => name),
   reconcile(world, wakeup, now) {
-    if (featureLevelOf(world) < RoleRemovalOrdered.level) return [];
+    if (!supports(world, "roleRemoval")) return [];
     const isAll = wakeup.sweep || ofAll.some(({ name }) => changedIds(wakeup, name).length > 0);
     const nodes = isAll ? listConcerned(world) : ofNodes.flatMap(({ name }) => changedIds(wakeup, name));
     const due = [...new Set(nodes)].filter((node) => reviewRemoval(world, node, now).length > 0).toSorted();

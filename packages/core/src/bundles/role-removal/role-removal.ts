@@ -1,11 +1,12 @@
 /** The noun `role-removal`. It is in no backup: a restore must not remove a role again. */
 import type { Condition } from "../../kernel/condition.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportRoleRemoval } from "./commands.ts";
 import { roleRemovalController } from "./controller.ts";
 import { roleRemovalRules } from "./decide.ts";
-import { roleRemovalEvents, RoleRemovalOrdered } from "./events.ts";
+import { roleRemovalEvents } from "./events.ts";
 import { roleRemovalRoutes } from "./routes.ts";
 import { evolveRoleRemoval, isFinished, roleRemovals, type RoleRemovalRow } from "./state.ts";
 import { removalsInView, type RemovalOrder } from "./view-key.ts";
@@ -13,7 +14,7 @@ import { removalsInView, type RemovalOrder } from "./view-key.ts";
 const view: NounView<RoleRemovalRow, RemovalOrder> = {
   key: removalsInView,
   to: "self",
-  needs: () => RoleRemovalOrdered.level,
+  needs: () => levelFor("roleRemoval"),
   // A finished order leaves the view, so that it does not remove what somebody installs on the host later.
   render: (row) => (isFinished(row) ? undefined : { role: row.role, order: row.order }),
   receipt: ReportRoleRemoval.type,

@@ -1,5 +1,6 @@
 /** Where agents reach a member, and which agents it serves. */
 import { addressText, parseAddress } from "../../kernel/address.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 export const sessionPath = "/v1/agent";
 /** Where an agent without a session waits to be asked for streams. */
@@ -10,9 +11,8 @@ export const sessionAlpn = "aether-agent/1";
 
 /** The feature level that this build's agent reads, and the first one that had agents. */
 export const agentFeatureLevel = 8;
-export const agentFeatureLevelFirst = 3;
 /** Agents may be two releases behind. Nothing yet needs more than the first ones can do, so those are served too. */
-export const agentFeatureLevelOldest = agentFeatureLevelFirst;
+export const agentFeatureLevelOldest = levelFor("agents");
 
 export const agentPortOffset = 1_000;
 

@@ -45,8 +45,6 @@ export const JoinAgent = defineCommand({
 });
 /** Refused as `stale` unless the stamp is newer than the row's. */
 export const ReportAgent = defineCommand({ ...agent, type: "ReportAgent", fields: { stamp: Stamp, state: Report } });
-/** The leader of a cluster below this feature level may not know {@link RecordReceipts}. */
-export const sharedReceiptsFeatureLevel = 7;
 /**
  * Receipts of one frame, for one entry. Each stands for the command `{type, id, stamp, state}`, and is parsed as that. The answer has the
  * positions of those that were recorded. The others have had no effect, and are to be submitted by their own commands.

@@ -1,5 +1,6 @@
 /** What happens to agents. An event's `level` is the feature level from which a cluster may write it. */
 import * as Schema from "effect/Schema";
+import { levelFor } from "../../kernel/features.ts";
 import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../../kernel/labels.ts";
@@ -8,7 +9,7 @@ import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/
 import { reasonCharsMax } from "../member/events.ts";
 import { hostKeyPattern } from "./ssh-host-key.ts";
 
-const sinceLevel3 = { v: 1, level: 3 } as const;
+const first = { v: 1, level: levelFor("agents") } as const;
 
 export const Reason = text(reasonCharsMax);
 /** Orders an agent's receipts: the epoch of the view that it had, its boot, and a counter. */
@@ -107,46 +108,46 @@ export const Desired = Schema.Struct({
 export type Desired = typeof Desired.Type;
 
 /** The cluster's provider is to make a node of this name. */
-export const AgentExpected = defineEvent({ ...sinceLevel3, type: "AgentExpected", fields: {} });
+export const AgentExpected = defineEvent({ ...first, type: "AgentExpected", fields: {} });
 /** `key`: SHA-256 of its public key (DER). `address`: the IP address that it came from. */
 export const AgentJoined = defineEvent({
-  ...sinceLevel3,
+  ...first,
   type: "AgentJoined",
   fields: { key: Sha256, token: TokenId, profile: Profile, address: text(64) },
 });
 /** In the entry of its join or restore. Nothing undoes it: the host has to leave and join again. */
 export const AgentLimitedToObserving = defineEvent({ type: "AgentLimitedToObserving", v: 1, level: 6, fields: {} });
-export const AgentRestored = defineEvent({ ...sinceLevel3, type: "AgentRestored", fields: Desired.fields });
-export const AgentReported = defineEvent({ ...sinceLevel3, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
+export const AgentRestored = defineEvent({ ...first, type: "AgentRestored", fields: Desired.fields });
+export const AgentReported = defineEvent({ ...first, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
 /** The lease of the boot or host that had the name before has run out. */
-export const AgentHandedOver = defineEvent({ ...sinceLevel3, type: "AgentHandedOver", fields: {} });
+export const AgentHandedOver = defineEvent({ ...first, type: "AgentHandedOver", fields: {} });
 /** Its first receipt has come, which puts it on duty. */
-export const AgentAdmitted = defineEvent({ ...sinceLevel3, type: "AgentAdmitted", fields: {} });
-export const AgentLabelled = defineEvent({ ...sinceLevel3, type: "AgentLabelled", fields: { profile: Profile } });
+export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
+export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
 /** `evacuates`: it goes on carrying work while its instances are moved away, until `AgentEvacuated`. */
 export const AgentDrainStarted = defineEvent({
-  ...sinceLevel3,
+  ...first,
   type: "AgentDrainStarted",
   fields: { reason: Reason, evacuates: Schema.optionalKey(Schema.Boolean) },
 });
 /** At this time its evacuation ends, and the agent stops what still runs. */
 export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", v: 1, level: 6, fields: { deadline: Timestamp } });
-export const AgentEvacuated = defineEvent({ ...sinceLevel3, type: "AgentEvacuated", fields: {} });
-export const AgentDrained = defineEvent({ ...sinceLevel3, type: "AgentDrained", fields: {} });
-export const AgentDrainCancelled = defineEvent({ ...sinceLevel3, type: "AgentDrainCancelled", fields: {} });
+export const AgentEvacuated = defineEvent({ ...first, type: "AgentEvacuated", fields: {} });
+export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
+export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
 export const AgentShutdownStarted = defineEvent({
-  ...sinceLevel3,
+  ...first,
   type: "AgentShutdownStarted",
   fields: { forced: Schema.Boolean, reason: Reason },
 });
 /** `confirmed`: it said itself that nothing runs on it. */
-export const AgentLeft = defineEvent({ ...sinceLevel3, type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
-export const AgentRevoked = defineEvent({ ...sinceLevel3, type: "AgentRevoked", fields: { reason: Reason } });
-export const AgentForgotten = defineEvent({ ...sinceLevel3, type: "AgentForgotten", fields: {} });
-export const AgentSuspected = defineEvent({ ...sinceLevel3, type: "AgentSuspected", fields: {} });
+export const AgentLeft = defineEvent({ ...first, type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
+export const AgentRevoked = defineEvent({ ...first, type: "AgentRevoked", fields: { reason: Reason } });
+export const AgentForgotten = defineEvent({ ...first, type: "AgentForgotten", fields: {} });
+export const AgentSuspected = defineEvent({ ...first, type: "AgentSuspected", fields: {} });
 /** It holds no lease, and gets none before it has returned. */
-export const AgentLost = defineEvent({ ...sinceLevel3, type: "AgentLost", fields: {} });
-export const AgentReturned = defineEvent({ ...sinceLevel3, type: "AgentReturned", fields: {} });
+export const AgentLost = defineEvent({ ...first, type: "AgentLost", fields: {} });
+export const AgentReturned = defineEvent({ ...first, type: "AgentReturned", fields: {} });
 
 /** `target` is a package, a file, or a service in words. */
 export const FixSteps = listOf(Schema.Struct({ action: Schema.Literals(["install", "write", "enable"]), target: text(200) }), 64);

@@ -86,9 +86,6 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
   return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
 }
 
-/** From this level on an agent holds back the ports that its workloads have given up. */
-export const portHoldsFeatureLevel = 6;
-
 /**
  * The keys of the index `has` that tell when ports and addresses may be used again (port-reuse-horizon.ts). A lost node has "stale-routes": it may
  * serve by its last view, also after it was switched off and on, until an operator says that it is gone. An agent of an older build has
@@ -97,12 +94,12 @@ export const portHoldsFeatureLevel = 6;
 function routingKeys(row: AgentRow): readonly string[] {
   if (agentLifecycle(row) !== "active" || row.duty === "decommissioned" || row.observeOnly) return [];
   if (row.contact === "lost") return ["stale-routes"];
-  return row.report !== null && row.report.state.level < portHoldsFeatureLevel ? ["no-port-holds"] : [];
+  return isKnownToLack(row, "portHolds") ? ["no-port-holds"] : [];
 }
 
 /** Feature level 7 brought private ports. A node that only observes, or that is drained, runs nothing that could have one. */
 const lacksPortFilter = (row: AgentRow): boolean =>
-  agentLifecycle(row) === "active" && !row.observeOnly && row.duty !== "decommissioned" && (row.report?.state.level ?? 7) < 7;
+  agentLifecycle(row) === "active" && !row.observeOnly && row.duty !== "decommissioned" && isKnownToLack(row, "privatePorts");
 
 export const agents: Table<
   AgentRow,
@@ -128,7 +125,7 @@ export const agents: Table<
         ? ["unavailable"]
         : []),
       // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
-      ...(agentLifecycle(row) === "active" && (row.report?.state.level ?? 6) < 6 ? ["no-guards"] : []),
+      ...(agentLifecycle(row) === "active" && isKnownToLack(row, "signers") ? ["no-guards"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
       ...(lacksPortFilter(row) ? ["no-port-filter"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.volumeUsage !== undefined ? ["volume-usage"] : []),
@@ -142,7 +139,7 @@ export const agents: Table<
 /** Feature level 7 brought log sinks. An agent that only observes runs no workloads, and so has no lines. */
 function logSinkKeys(row: AgentRow): readonly string[] {
   if (agentLifecycle(row) !== "active" || row.observeOnly === true || row.report === null) return [];
-  if (row.report.state.level < 7) return ["no-log-sinks"];
+  if (!levelSupports(row.report.state.level, "logSinks")) return ["no-log-sinks"];
   return row.report.state.logSinks === undefined ? [] : ["log-sink-trouble"];
 }
 

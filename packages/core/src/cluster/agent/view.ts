@@ -1,5 +1,5 @@
 /** What an agent is told of itself. */
-import { networkFeatureLevel } from "../../config/network-settings.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { Profile } from "../../kernel/labels.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { Duty } from "../member/transitions.ts";
@@ -36,8 +36,8 @@ export const agentView: NounView<AgentRow, OwnView> = {
     carries: duty === "joining" || duty === "on-duty" || evacuating,
     since: since.index,
     boot: report?.stamp.boot ?? null,
-    ...(level >= 6 && handover !== null && { handover: true }),
-    ...(level >= 6 && isNameShared(report?.state) && { shared: true }),
+    ...(levelSupports(level, "agentHandover") && handover !== null && { handover: true }),
+    ...(levelSupports(level, "agentHandover") && isNameShared(report?.state) && { shared: true }),
     ...(report?.state.watchdog && { watchdog: report.state.watchdog }),
   }),
   receipt: ReportAgent.type,
@@ -50,6 +50,7 @@ export const agentView: NounView<AgentRow, OwnView> = {
  */
 export function renderNodeAddresses(row: AgentRow, level: number): NodeAddresses | undefined {
   const { host, sources } = row.report?.state ?? {};
-  if (level < networkFeatureLevel || host === undefined || agentLifecycle(row) !== "active" || row.observeOnly) return undefined;
+  if (!levelSupports(level, "privatePorts") || host === undefined || agentLifecycle(row) !== "active" || row.observeOnly)
+    return undefined;
   return { host, ...(sources && { sources }) };
 }

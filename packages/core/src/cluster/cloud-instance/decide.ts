@@ -20,7 +20,8 @@
  * An agent's machine has a join token, which is made with the intent. A refusal, a removal and the machine's end each remove that token if
  * it is still unused (`tokenWithdrawn`).
  */
-import { theCluster } from "../cluster/state.ts";
+import { levelFor } from "../../kernel/features.ts";
+import { supports, theCluster } from "../cluster/state.ts";
 import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
@@ -77,8 +78,8 @@ export function decideWant(world: World, command: typeof commands.WantInstance.T
   // A row is held after three failed attempts in a row, or after a refusal that another zone or size would not avoid.
   if (row?.held === true) return reject("conflict", `node ${id} waits for an operator`, `aether node retry ${id}`);
 
-  if (program !== undefined && (theCluster(world)?.row.featureLevel ?? 1) < events.programFeatureLevel) {
-    const message = `members serve the program from feature level ${events.programFeatureLevel} on`;
+  if (program !== undefined && !supports(world, "servedProgram")) {
+    const message = `members serve the program from feature level ${levelFor("servedProgram")} on`;
     return reject("feature_level", message, "see: aether cluster upgrade --help");
   }
 

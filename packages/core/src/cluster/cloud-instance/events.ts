@@ -21,7 +21,6 @@ export const ProgramOffer = Schema.Struct({
   tokenHash: hex(64, 64),
 });
 export type ProgramOffer = typeof ProgramOffer.Type;
-export const programFeatureLevel = 8;
 
 export const wanted = {
   attempt,
@@ -32,7 +31,7 @@ export const wanted = {
   why,
   /** Only of an agent's machine, and so never below feature level 3. */
   agent: Schema.optionalKey(AgentJoin),
-  /** Only without a `bundle_url`, and never below {@link programFeatureLevel}. */
+  /** Only without a `bundle_url`, and only with the feature `servedProgram`. */
   program: Schema.optionalKey(ProgramOffer),
 } as const;
 /** Intent: from this entry on, the machine may exist at the cloud. */

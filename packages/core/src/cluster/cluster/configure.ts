@@ -1,10 +1,10 @@
 /** The rules of a changed cluster file: what may change, and that the later of two concurrent changes is refused. */
 import { compareConfigurations } from "../../config/changes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
-import { logsFeatureLevel } from "../../config/log-settings.ts";
 import { parseMemberSettings } from "../../config/member-settings.ts";
 import { keepPrivatePorts } from "../../config/network-settings.ts";
-import { packageKeyNames, packagesFeatureLevel } from "../../config/package-settings.ts";
+import { packageKeyNames } from "../../config/package-settings.ts";
+import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
@@ -45,10 +45,10 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     const message = "a machine is being made, and would be looked for under another description";
     return reject("not_ready", message, "try again when aether cluster status shows that it runs");
   }
-  if (row.featureLevel < packagesFeatureLevel && changes.some(({ key }) => packageKeyNames.includes(key)))
-    return reject("feature_level", `packages need feature level ${packagesFeatureLevel}`, "see: aether cluster upgrade --help");
-  if (row.featureLevel < logsFeatureLevel && changes.some(({ key }) => key.startsWith("logs.")))
-    return reject("feature_level", `[logs] needs feature level ${logsFeatureLevel}`, "see: aether cluster upgrade --help");
+  if (!levelSupports(row.featureLevel, "packages") && changes.some(({ key }) => packageKeyNames.includes(key)))
+    return refuseFeature("packages");
+  if (!levelSupports(row.featureLevel, "logSearch") && changes.some(({ key }) => key.startsWith("logs.")))
+    return refuseFeature("logSearch", "[logs]");
   return (
     poolsRefusal(world, changes) ?? networkRefusal(world, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] }
   );

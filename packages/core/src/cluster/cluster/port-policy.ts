@@ -1,17 +1,18 @@
 /** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads/private-ports.md). */
 import type { Difference } from "../../config/changes.ts";
 import { logSectionIn } from "../../config/log-settings.ts";
-import { networkFeatureLevel, networkSectionIn, networkSettingsIn, type NetworkSettings } from "../../config/network-settings.ts";
+import { networkSectionIn, networkSettingsIn, type NetworkSettings } from "../../config/network-settings.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
-import { featureLevelOf, theCluster, type ClusterRow } from "./state.ts";
+import { supports, theCluster, type ClusterRow } from "./state.ts";
 import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "./view-key.ts";
 
 /** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
 export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
-  if (featureLevel < networkFeatureLevel) return { privatePorts: false, allowFrom: [] };
+  if (!levelSupports(featureLevel, "privatePorts")) return { privatePorts: false, allowFrom: [] };
   const section = networkSectionIn(configuration);
   const network = networkSettingsIn(configuration);
   return {
@@ -42,8 +43,7 @@ export function needsNodeAddresses(world: World): boolean {
 export function networkRefusal(world: World, changes: readonly Difference[]): Rejection | null {
   const own = changes.filter(({ key }) => key.startsWith("network."));
   if (own.length === 0) return null;
-  if (featureLevelOf(world) < networkFeatureLevel)
-    return reject("feature_level", `[network] needs feature level ${networkFeatureLevel}`, "see: aether cluster upgrade --help");
+  if (!supports(world, "privatePorts")) return refuseFeature("privatePorts", "[network]");
   // An older agent would leave its ports open, and would bid for hardly any workload from then on.
   const [old] = world.by(agents, "has", "no-port-filter");
   if (old === undefined || !own.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;
@@ -57,7 +57,7 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
   render(row, level) {
     const policy = portPolicyOf(row);
     const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0 || policy.network !== undefined;
-    if (level < networkFeatureLevel) return undefined;
+    if (!levelSupports(level, "privatePorts")) return undefined;
     const logs = logSectionIn(row.configuration);
     if (Object.keys(logs).length > 0) return { ...policy, logs };
     return asksForSomething ? policy : undefined;

@@ -14,7 +14,7 @@ import { type CloudInstanceRow, cloudInstances } from "../cloud-instance/state.t
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { volumesOn } from "../member/removal-risks.ts";
 import { allMembers } from "../member/state.ts";
-import { featureLevelOf, theCluster } from "./state.ts";
+import { supports, theCluster } from "./state.ts";
 
 /** Why another member's machine does no more work. */
 export type MachineEnd = "deleted" | "retired" | "declared";
@@ -73,10 +73,10 @@ export function fenceLostMember(world: World, { node, end }: LostMember): readon
   if (agent.contact !== "lost") events.push(AgentLost.of(node, {}));
   if (agent.duty !== "shutting-down") events.push(AgentShutdownStarted.of(node, { forced: true, reason: because }));
   if (!agent.left) events.push(AgentLeft.of(node, { confirmed: false }));
-  if (featureLevelOf(world) < FenceProven.level) return events;
+  if (!supports(world, "fences")) return events;
   events.push(FenceRequested.of(node, { cause: "operator", because, incarnation: agent.incarnation, notBefore: 0 }));
   events.push(FenceProven.of(node, proofs[end]));
-  if (end === "deleted" && featureLevelOf(world) >= FenceHostWiped.level) events.push(FenceHostWiped.of(node, { because }));
+  if (end === "deleted" && supports(world, "hostWipes")) events.push(FenceHostWiped.of(node, { because }));
   return events;
 }
 

@@ -1,5 +1,5 @@
 /** The cluster itself: one row, whose id is its name. */
-import { countingFirst, networkFeatureLevel } from "../../config/network-settings.ts";
+import { countingFirst } from "../../config/network-settings.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
@@ -153,9 +153,10 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
       return {
         ...row,
         featureLevel: event.level,
-        ...(row.featureLevel < 6 && event.level >= 6 && { level6Index: context.index }),
-        ...(row.featureLevel < networkFeatureLevel &&
-          event.level >= networkFeatureLevel && { configuration: countingFirst(row.configuration) }),
+        ...(!levelSupports(row.featureLevel, "tenantIsolation") &&
+          levelSupports(event.level, "tenantIsolation") && { level6Index: context.index }),
+        ...(!levelSupports(row.featureLevel, "privateNetwork") &&
+          levelSupports(event.level, "privateNetwork") && { configuration: countingFirst(row.configuration) }),
       };
     case "ClusterRecovered":
       return recovered(row, event);

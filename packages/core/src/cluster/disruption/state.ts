@@ -2,10 +2,10 @@
  * The budget for disruptions of members: one row, which whatever takes a member down on purpose must hold
  * (docs/internals/maintenance/disruptions.md).
  */
-import { featureLevelOf } from "../cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
+import { supports } from "../cluster/state.ts";
 import { DisruptionBegun, type DisruptionEvent, type Purpose } from "./events.ts";
 
 export type Disruption = Omit<typeof DisruptionBegun.Type, "type" | "v" | "id">;
@@ -24,7 +24,7 @@ export function evolveDisruption(_row: DisruptionRow | undefined, event: Disrupt
 }
 
 /** A cluster below feature level 6 has no budget, and relies on the quorum rule alone. Its leader may not even know the commands. */
-export const hasBudget = (world: World): boolean => featureLevelOf(world) >= DisruptionBegun.level;
+export const hasBudget = (world: World): boolean => supports(world, "disruptionBudget");
 
 /** The event that takes the budget. */
 export const takeBudget = (world: World, disruption: Disruption): readonly DomainEvent[] =>

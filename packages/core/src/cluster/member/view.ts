@@ -1,8 +1,8 @@
 /** What all agents are told of a member. */
 import { withHost } from "../../kernel/address.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { agentAddressOf } from "../agent-protocol/endpoint.ts";
-import { PublicAddressObserved } from "../public-address/events.ts";
 import { observedPublicHost, publicAddresses } from "../public-address/state.ts";
 import type { NodeRow } from "./state.ts";
 import { membersInView, type MemberAddresses } from "./view-key.ts";
@@ -14,7 +14,7 @@ export const memberView: NounView<NodeRow, MemberAddresses> = {
   render({ name, address, left }, level, world) {
     if (address === null || left) return undefined;
     const advertised = agentAddressOf(address);
-    const publicHost = level >= PublicAddressObserved.level ? observedPublicHost(world, name) : undefined;
+    const publicHost = levelSupports(level, "publicAddresses") ? observedPublicHost(world, name) : undefined;
     const publicAgentAddress = publicHost === undefined ? advertised : withHost(advertised, publicHost);
     return { address, agentAddresses: [advertised], ...(publicAgentAddress !== advertised && { publicAgentAddress }) };
   },

@@ -26,7 +26,6 @@ const DesiredThings = Schema.Unknown.check(
 const who = { roles: ["operator", "member"] } as const;
 /** Nobody has reviewed the plan, so a thing that was written since is restored all the same. */
 const overrides = Schema.optionalKey(Schema.Literal(true));
-export const overridesFeatureLevel = 6;
 const restoration = { ...who, id: RestorationId } as const;
 
 /** Drops what another restoration has left. Refused: `conflict` when there is one of this id that is not the same. */

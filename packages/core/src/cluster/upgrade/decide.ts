@@ -1,4 +1,5 @@
 /** The rules of upgrades. Every command may be repeated, because two terminals may follow the same upgrade. */
+import { levelSupports } from "../../kernel/features.ts";
 import { clusters, theCluster } from "../cluster/state.ts";
 import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -49,7 +50,7 @@ function whileRunning(row: UpgradeRow | null, to: string, event: DomainEvent): D
  */
 export function unannounced(world: World, to: string): Rejection | null {
   const cluster = theCluster(world);
-  if (cluster === undefined || cluster.row.featureLevel < events.UpgradeStarted.level) return null;
+  if (cluster === undefined || !levelSupports(cluster.row.featureLevel, "upgradeHistory")) return null;
   const row = upgradeOf(world, cluster.id);
   return row?.state === "running" && row.to === to ? null : notRunning(row, to);
 }

@@ -1,9 +1,9 @@
 /** The first step of `DeployApplication`: it turns a blueprint in names into one in ids, which is all that the later steps see. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { bindSpec, earlierId, scopesFeatureLevel, type Scope } from "../../workloads/names/bind.ts";
+import { bindSpec, earlierId, type Scope } from "../../workloads/names/bind.ts";
 import { keptNamesIn } from "../../workloads/names/kept.ts";
 import { scopedNamesIn, shortNameField, shortNameOf } from "../../workloads/names/names.ts";
 import { roleNamesOf } from "../../workloads/spec/roles.ts";
@@ -27,7 +27,7 @@ const peerGroupCharsMax = 58;
 
 /** The caller has checked that the actor may deploy this application for this tenant. */
 export function bindBlueprint(world: World, actor: Identity, command: Deploy): BoundBlueprint | Rejection {
-  if (featureLevelOf(world) < scopesFeatureLevel) return command;
+  if (!supports(world, "scopedNames")) return command;
   const request = buildIdRequest(actor, command);
   const ids = chooseIds(world, request);
   const idOf = (name: string): string => ids.get(name) ?? name;

@@ -1,5 +1,5 @@
 /** Turns the leader's measurements of both sides' traffic into verdicts, which advance a deployment, make it wait, or roll it back. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
 import { evaluateCandidate, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
@@ -14,7 +14,7 @@ const extension = 3;
 export const verdictRules = [
   NoteCounters.decidedBy((world, { id, stage, readings }) => {
     const now = world.get(deployments, id)?.row.stage;
-    const noted = featureLevelOf(world) < 6 ? readings.map(belowLevel6) : readings;
+    const noted = supports(world, "unansweredRequests") ? readings : readings.map(withoutUnanswered);
     return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
   }),
   JudgeDeployment.decidedBy((world, { id, stage: measured, stable, candidate }, { at }) => {
@@ -28,7 +28,7 @@ export const verdictRules = [
   }),
 ];
 
-const belowLevel6 = ({ entrance, sides }: TrafficReading): TrafficReading => ({
+const withoutUnanswered = ({ entrance, sides }: TrafficReading): TrafficReading => ({
   entrance,
   sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
 });

@@ -1,5 +1,5 @@
 /** How a blueprint's new release of a service replaces the stable one, and when it cannot. `row` is undefined for a new service. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -16,7 +16,7 @@ import type { ServiceRow } from "./state.ts";
 export function chooseRollout(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rollout {
   const { content, settings } = declared;
   // An older leader would replace all instances before it came to the gate.
-  const canHaveGate = featureLevelOf(world) >= 7 && totalAfter(declared, row) > 1;
+  const canHaveGate = supports(world, "carefulRollouts") && totalAfter(declared, row) > 1;
   if (canHaveGate && stopsStatefulInstances(declared, row)) return carefulRollout(settings.rollout);
   const stable = row?.stable ?? null;
   const hasNoStableSide = stable === null || row?.isStopped === true || (stable.inPlace && content.inPlace);

@@ -10,7 +10,7 @@
  *
  * A service of the application that the blueprint lacks is not removed. The answer lists it as `missing`.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { planCopy } from "../copies/plan.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
@@ -26,7 +26,7 @@ import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName }
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
 import { stepsFault, type Rollout } from "../release/rollout.ts";
-import { level7ReleaseKeys, routePortFault } from "../release/route-ports.ts";
+import { listReleaseControls, routePortFault } from "../release/route-ports.ts";
 import { levelRefusal, routesRefusal } from "../routing/change.ts";
 import { cloudTlsRequestRefusal } from "../routing/cloud-tls.ts";
 import { pathFault } from "../routing/path.ts";
@@ -189,7 +189,7 @@ const comparableTo = ({ spec }: ServiceRelease, content: Content): Content => wi
 
 function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {
   const { name, content } = declared;
-  const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
+  const checkRoute = supports(world, "routeChecks") ? chooseCheckRoute(content) : undefined;
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
   return { declared, row, action: "release", release, rollout: chooseRollout(world, declared, row) };
 }
@@ -281,7 +281,7 @@ export function validateRelease(
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, routing) ??
     cloudTlsRequestRefusal(world, service, routing) ??
-    levelRefusal(world, level7ReleaseKeys(release), 7) ??
+    levelRefusal(world, listReleaseControls(release), "routeControls") ??
     null
   );
 }

@@ -12,7 +12,9 @@
  */
 import * as Schema from "effect/Schema";
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { levelFor, type Feature } from "../../kernel/features.ts";
+import { listCheckedUses } from "../../workloads/spec/feature-level.ts";
 import { originOf } from "../copies/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
@@ -24,11 +26,9 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
-import { level7ReleaseKeys } from "../release/route-ports.ts";
+import { listReleaseControls } from "../release/route-ports.ts";
 import { splitRefusal } from "./split-restore.ts";
-import { level6RouteKeys } from "../routing/features.ts";
-import { level6Keys } from "../../workloads/spec/level6.ts";
-import { level7Keys } from "../../workloads/spec/level7.ts";
+import { listRouteOptions } from "../routing/features.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import { Desired, ServiceOrderBegun, ServiceRemovalOrdered, ServiceRestored, ServiceSlotsStopped } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
@@ -138,16 +138,20 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 
 /** The level that the release's keys need. 0 stands for no more than the events need themselves. */
 function requiredFeatureLevel(wanted: unknown): number {
-  const { stopped, stoppedSlots } = wanted as Wanted;
-  if (stopped !== undefined || stoppedSlots !== undefined) return 7;
-  const { release, shortName } = wanted as Wanted;
-  if (shortName !== undefined || (wanted as Wanted).formerNames !== undefined) return 7;
-  if (Object.keys(originOf(wanted as Wanted)).length > 0) return 7;
-  if (!release) return 0;
-  if (level7Keys(release.spec).length > 0) return 7;
-  if (level7ReleaseKeys(release).length > 0) return 7;
-  if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;
-  return 0;
+  return Math.max(0, ...listUsedFeatures(wanted as Wanted).map((feature) => levelFor(feature)));
+}
+
+function listUsedFeatures(wanted: Wanted): readonly Feature[] {
+  const { stopped, stoppedSlots, release, shortName, formerNames } = wanted;
+  const used: Feature[] = [];
+  if (stopped !== undefined || stoppedSlots !== undefined) used.push("stopsAndStarts");
+  if (shortName !== undefined) used.push("scopedNames");
+  if (formerNames !== undefined) used.push("renames");
+  if (Object.keys(originOf(wanted)).length > 0) used.push("applicationCopies");
+  if (!release) return used;
+  if (listReleaseControls(release).length > 0) used.push("routeControls");
+  if (listRouteOptions(release).length > 0) used.push("routeOptions");
+  return [...used, ...listCheckedUses(release.spec).map(({ feature }) => feature)];
 }
 
 /** A restore stops what the backup has as stopped. It starts nothing that a person has stopped since. */
@@ -189,7 +193,7 @@ function restoreDesired(id: string, current: ServiceRow | undefined, desired: De
   // A backup from before the service's first release has no release to return to, so it lets a deployment go on.
   const deployment = world !== undefined && desired.release !== null ? findDeploymentUnderWay(world, id) : undefined;
   // `interrupts` rolls the deployment back even if the backup's release is the stable one. The field needs feature level 6.
-  const interrupts = deployment !== undefined && world !== undefined && featureLevelOf(world) >= 6;
+  const interrupts = deployment !== undefined && world !== undefined && supports(world, "restoreOverrides");
   // A service that is being removed differs from a backup in which it is not, and `ServiceRestored` ends its removal.
   const isAsInBackup = current !== undefined && isSameJson(unnumbered(toDesiredState(current)), unnumbered(desired));
   if (isAsInBackup && !interrupts) {

@@ -1,4 +1,5 @@
 /** The nouns `certificate` and `acme`. Certificates follow from the routes, so only the ACME server is in backups. */
+import { levelFor } from "../../kernel/features.ts";
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { declaredBackup } from "../../kernel/declared-backup.ts";
@@ -6,7 +7,7 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { SetAcmeServer } from "./commands.ts";
 import { certificateEnding } from "./conditions.ts";
 import { certificateController, certificateRules } from "./decide.ts";
-import { AcmeServer, AcmeServerSet, certificateEvents, CertificateWanted } from "./events.ts";
+import { AcmeServer, AcmeServerSet, certificateEvents } from "./events.ts";
 import { tlsRoutes } from "./routes.ts";
 import { acmeServers, certificates, evolveCertificate, secretRevisionOf } from "./state.ts";
 import type { CertificateView } from "./view.ts";
@@ -22,7 +23,7 @@ export const certificate = defineNoun({
   view: {
     key: certificatesInView,
     to: { agentsIn: entrances.name },
-    needs: () => CertificateWanted.level,
+    needs: () => levelFor("entrances"),
     render: (row): CertificateView => {
       const hasSecret = row.retiredAt === undefined && (row.source === "secret" || row.issued !== null);
       return { secret: hasSecret ? { path: row.secret, revision: secretRevisionOf(row) } : null, challenge: row.challenge };

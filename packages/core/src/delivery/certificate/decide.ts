@@ -1,5 +1,5 @@
 /** The rules and the controller of host certificates: every host that is routed with TLS has a row, and its key is kept as a secret. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -34,7 +34,7 @@ export const certificateRules = [
     ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
   ),
   FailCertificate.decidedBy((world, { id, issuer, message, retryAfterMs }) => {
-    const pause = retryAfterMs !== undefined && featureLevelOf(world) >= 6 ? { retryAfterMs } : {};
+    const pause = retryAfterMs !== undefined && supports(world, "certificatePauses") ? { retryAfterMs } : {};
     return ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message, ...pause }));
   }),
   RenewCertificate.decidedBy((world, { id }) => {
@@ -140,7 +140,7 @@ const openOrderMs = 600_000;
  * The cluster's own authority has no limit. The periodic sweep finds the ones that have expired.
  */
 function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean {
-  if (row.source !== "acme" || featureLevelOf(world) < events.CertificateRetired.level) return false;
+  if (row.source !== "acme" || !supports(world, "certificateRetirement")) return false;
   const isOrderOpen = row.challenge !== null && now < (row.retiredAt ?? now) + openOrderMs;
   const isValid = row.issued !== null && now < row.issued.notAfter && sealedAt(world, row.secret) !== undefined;
   return isOrderOpen || isValid;

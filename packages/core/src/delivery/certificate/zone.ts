@@ -31,7 +31,11 @@ const rules = [
     if (row === undefined && world.count(acmeZones) >= zonesMax)
       return reject("too_many", `the cluster has ${zonesMax} zones`, "remove one, or delegate several domains to one zone");
     const set = isSameJson(row?.zone, zone) ? [] : [AcmeZoneSet.of(id, { zone })];
-    return clusterRefusal(world, "the DNS challenge", 7) ?? { events: [...set, ...retries(world, [id, ...zone.delegated])] };
+    return (
+      clusterRefusal(world, "the DNS challenge", "dnsChallenge") ?? {
+        events: [...set, ...retries(world, [id, ...zone.delegated])],
+      }
+    );
   }),
   RemoveAcmeZone.decidedBy((world, { id }) =>
     world.get(acmeZones, id) === undefined ? noZone(id) : { events: [AcmeZoneRemoved.of(id, {})] },

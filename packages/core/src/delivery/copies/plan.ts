@@ -6,10 +6,11 @@
  * 3. The generated secrets and the lifetime are checked.
  * 4. Each open question refuses, except in a dry run. So a client that plans first meets every other refusal before it asks.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import type { DeployApplication } from "../application/commands.ts";
@@ -43,7 +44,7 @@ export function planCopy(
   command: Deploy,
   jobs: readonly DeclaredJob[],
 ): PlannedCopy | Rejection {
-  if (featureLevelOf(world) < ServiceOriginSet.level) return levelRefusal(command) ?? { answer: {}, warnings: [], events: [] };
+  if (!supports(world, "applicationCopies")) return levelRefusal(command) ?? { answer: {}, warnings: [], events: [] };
   const existing = world.by(services, "application", command.id);
   const row = existing[0]?.row;
   const origin = originOf({ ...command, copyOf: command.copyOf ?? row?.copyOf });
@@ -92,7 +93,7 @@ function levelRefusal({ isPreview, generatedSecrets = [], lifetimeMs }: Deploy):
     ...(typeof lifetimeMs === "number" ? ["--lifetime"] : []),
   ];
   if (used === undefined) return null;
-  return reject("feature_level", `${used} needs feature level ${ServiceOriginSet.level}`, "see: aether cluster upgrade --help");
+  return refuseFeature("applicationCopies", used);
 }
 
 /**

@@ -11,7 +11,7 @@ import { states, triggers, waitReasons } from "./transitions.ts";
 const first = { v: 1, level: 4 } as const;
 export const servicesMax = 64;
 /** Members below feature level 7 read no longer list. */
-export const level6ServicesMax = 32;
+export const fewServicesMax = 32;
 export const reasonCharsMax = 600;
 
 export const Cause = Schema.Literals(["deploy", "rollback", "restore"]);

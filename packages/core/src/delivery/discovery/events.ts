@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { levelFor } from "../../kernel/features.ts";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
@@ -8,9 +9,7 @@ import { rolesMax } from "../../workloads/spec/roles.ts";
 import { Ipv4, Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
-/** The feature level of endpoints and feeds. */
-export const namesFeatureLevel = 4;
-const first = { v: 1, level: namesFeatureLevel } as const;
+const first = { v: 1, level: levelFor("names") } as const;
 
 const port = { name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) };
 
@@ -40,8 +39,6 @@ export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted"
 
 export const endpointEvents = [EndpointListed, EndpointUnlisted];
 export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
-
-export const addressFeatureLevel = 6;
 
 /** The check that a node makes of an instance while there is no leader. Without a check the node only opens a connection. */
 const Check = Schema.Struct({
@@ -82,11 +79,16 @@ export const AddressFields = Schema.Struct({
 /** The id is the service's name. */
 export const AddressSet = defineEvent({
   v: 1,
-  level: addressFeatureLevel,
+  level: levelFor("serviceAddresses"),
   type: "ServiceAddressSet",
   fields: { address: AddressFields },
 });
-export const AddressRemoved = defineEvent({ v: 1, level: addressFeatureLevel, type: "ServiceAddressRemoved", fields: {} });
+export const AddressRemoved = defineEvent({
+  v: 1,
+  level: levelFor("serviceAddresses"),
+  type: "ServiceAddressRemoved",
+  fields: {},
+});
 
 export const addressEvents = [AddressSet, AddressRemoved];
 export type AddressEvent = EventOf<(typeof addressEvents)[number]>;

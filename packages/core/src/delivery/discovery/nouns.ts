@@ -1,19 +1,11 @@
 /** How services are found: docs/internals/delivery/names.md. */
-import { networkFeatureLevel } from "../../config/network-settings.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { toWatchers } from "../../network/node/state.ts";
 import { feedFailing } from "./conditions.ts";
 import { addressRules, endpointRules, feedObstacle, feedRules } from "./decide.ts";
-import {
-  addressEvents,
-  addressFeatureLevel,
-  endpointEvents,
-  feedEvents,
-  FeedRemovalOrdered,
-  FeedSet,
-  namesFeatureLevel,
-} from "./events.ts";
+import { addressEvents, endpointEvents, feedEvents, FeedRemovalOrdered, FeedSet } from "./events.ts";
 import { FeedTarget } from "./feed-target.ts";
 import { feedRoutes, serviceRoutes } from "./routes.ts";
 import { addresses, endpoints, evolveAddress, evolveEndpoint, evolveFeed, feeds, type FeedRow } from "./state.ts";
@@ -24,9 +16,13 @@ export const endpoint = defineNoun({
   events: endpointEvents,
   commands: endpointRules,
   evolve: evolveEndpoint,
-  view: { key: endpointsInView, to: toWatchers, render: (row, level) => (level >= networkFeatureLevel ? row : undefined) },
+  view: {
+    key: endpointsInView,
+    to: toWatchers,
+    render: (row, level) => (levelSupports(level, "privateNetwork") ? row : undefined),
+  },
   // An older agent has no resolver, so it misses nothing.
-  broadcast: { render: (row, level) => (level >= namesFeatureLevel && row.isPrivate !== true ? row : undefined) },
+  broadcast: { render: (row, level) => (levelSupports(level, "names") && row.isPrivate !== true ? row : undefined) },
   routes: [serviceRoutes],
 });
 
@@ -39,7 +35,7 @@ export const serviceAddress = defineNoun({
     key: addressesInView,
     to: "all",
     broadcast: true,
-    render: (row, level) => (level >= addressFeatureLevel ? row : undefined),
+    render: (row, level) => (levelSupports(level, "serviceAddresses") ? row : undefined),
   },
 });
 

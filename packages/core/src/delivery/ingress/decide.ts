@@ -1,16 +1,17 @@
 /** The rules of entrances: which node may be opened as one, with which settings, and when a closing one is surely closed. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { routings } from "../routing/state.ts";
 import { agentRefusal, clusterRefusal, routingNeeds } from "./abilities.ts";
 import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
-import { level6Flags } from "./limits.ts";
+import { listEntranceOptions } from "./limits.ts";
 import { distrustsItsBalancer, trustReason, type EntranceSettings } from "./settings.ts";
 import { entrances, entrancesMax, mayServe } from "./state.ts";
 import { hiddenVisitorRefusal, trustedByEntrance } from "./hidden-visitors.ts";
@@ -59,14 +60,14 @@ export const entranceRules = [
 function includesIpv6(world: World, id: string, { address }: EntranceSettings): boolean {
   if (address !== "0.0.0.0") return false;
   const row = world.get(entrances, id)?.row;
-  return row?.settings.address === address ? row.ipv6 === true : featureLevelOf(world) >= 7;
+  return row?.settings.address === address ? row.ipv6 === true : supports(world, "ipv6Entrances");
 }
 
 function unfitNode(world: World, id: string): Rejection | undefined {
   const agent = world.get(agents, id)?.row;
   if (agent === undefined || agentLifecycle(agent) !== "active")
     return reject("not_found", `there is no node ${id} with an agent`, "see: aether node list");
-  if (agent.report !== null && agent.report.state.level < EntranceOpened.level)
+  if (agent.report !== null && !levelSupports(agent.report.state.level, "entrances"))
     return reject(
       "feature_level",
       `the agent of ${id} has version ${agent.report.state.version}, without a proxy`,
@@ -94,19 +95,25 @@ export function unfitForCloudTls(world: World, id: string, settings: EntranceSet
 /** Refuses an entrance whose agent or proxy could not serve its own settings or the existing routes. Every entrance serves every route. */
 function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
   const { proxy, proxyProtocol, trustedProxies = [] } = settings;
-  const flags = level6Flags(settings).join(" and ");
+  const flags = listEntranceOptions(settings).join(" and ");
   const firstRoutingThatNeeds = (need: string): string | undefined =>
     world
       .by(routings, "needs", need)
       .map((routing) => routing.id)
       .toSorted()[0];
-  const level6Routing = firstRoutingThatNeeds(routingNeeds.level6);
-  const level7Routing = firstRoutingThatNeeds(routingNeeds.level7);
+  const routingWithOptions = firstRoutingThatNeeds(routingNeeds.options);
+  const routingWithControls = firstRoutingThatNeeds(routingNeeds.controls);
   const http2Routing = firstRoutingThatNeeds(routingNeeds.haproxy);
   const refusal =
-    (flags === "" ? undefined : (clusterRefusal(world, flags) ?? agentRefusal(world, id, flags))) ??
-    (level6Routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${level6Routing}`)) ??
-    (level7Routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${level7Routing}`, 7));
+    (flags === ""
+      ? undefined
+      : (clusterRefusal(world, flags, "entranceOptions") ?? agentRefusal(world, id, flags, "entranceOptions"))) ??
+    (routingWithOptions === undefined
+      ? undefined
+      : agentRefusal(world, id, `the routes of ${routingWithOptions}`, "routeOptions")) ??
+    (routingWithControls === undefined
+      ? undefined
+      : agentRefusal(world, id, `the routes of ${routingWithControls}`, "routeControls"));
   if (refusal !== undefined) return refusal;
   // Whoever may send a PROXY protocol header can claim any client address.
   if (proxyProtocol === true && trustedProxies.length === 0)

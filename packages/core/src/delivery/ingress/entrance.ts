@@ -1,15 +1,16 @@
 /** The noun `entrance`. */
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agents, isGone, portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
+import { agents, isGone } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
+import { levelFor, levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { CloseEntrance, ReportEntrance } from "./commands.ts";
 import { entranceRules, unfitTrust } from "./decide.ts";
 import { EntranceCloseOrdered, entranceEvents, EntranceOpened } from "./events.ts";
-import { level6Flags } from "./limits.ts";
+import { listEntranceOptions } from "./limits.ts";
 import { entranceRoutes } from "./routes.ts";
 import { EntranceSettings, type EntranceView } from "./settings.ts";
 import { entrances, evolveEntrance, mayServe, type EntranceRow } from "./state.ts";
@@ -35,7 +36,7 @@ const Wanted = Schema.Struct({
 });
 
 const requiredFeatureLevel = (settings: EntranceSettings): number =>
-  level6Flags(settings).length > 0 ? 6 : EntranceOpened.level;
+  listEntranceOptions(settings).length > 0 ? levelFor("entranceOptions") : levelFor("entrances");
 
 const backup: BackupCodec<EntranceRow> = {
   folder: "entrances",
@@ -47,7 +48,7 @@ const backup: BackupCodec<EntranceRow> = {
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
   level: (wanted) => {
     const { settings, ipv6 } = wanted as typeof Wanted.Type;
-    return ipv6 ? 7 : requiredFeatureLevel(settings);
+    return ipv6 ? levelFor("ipv6Entrances") : requiredFeatureLevel(settings);
   },
   restore: (id, now, wanted, world) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
@@ -86,10 +87,10 @@ export const entrance = defineNoun({
     needs: ({ settings }) => requiredFeatureLevel(settings),
     render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }, level, world): EntranceView => ({
       ...settings,
-      ...(level >= 7 && ipv6 && { ipv6 }),
+      ...(levelSupports(level, "ipv6Entrances") && ipv6 && { ipv6 }),
       closing,
       opened,
-      ...(level >= portHoldsFeatureLevel && arePortsHeld(world) && { lasting: true }),
+      ...(levelSupports(level, "portHolds") && arePortsHeld(world) && { lasting: true }),
     }),
     follows: agents.name,
     receipt: ReportEntrance.type,

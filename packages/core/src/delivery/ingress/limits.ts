@@ -21,7 +21,7 @@ export const trustedProxiesMax = 64;
 export const limitsOf = ({ limits }: Pick<EntranceSettings, "limits">): Limits => ({ ...defaultLimits, ...limits });
 
 /** The settings that level 6 added, as people type them. */
-export const level6Flags = ({ trustedProxies, proxyProtocol, limits }: Partial<EntranceSettings>): readonly string[] => [
+export const listEntranceOptions = ({ trustedProxies, proxyProtocol, limits }: Partial<EntranceSettings>): readonly string[] => [
   ...(trustedProxies === undefined ? [] : ["--trusted-proxy"]),
   ...(proxyProtocol === undefined ? [] : ["--proxy-protocol"]),
   ...(limits === undefined ? [] : ["a limit of size or time"]),

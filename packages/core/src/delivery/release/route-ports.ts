@@ -1,6 +1,6 @@
 /** Which port of a release each of its routes leads to. */
 import type { Template } from "../../workloads/spec/spec.ts";
-import { httpsKey, level7RouteKeys } from "../routing/features.ts";
+import { httpsKey, listRouteControls } from "../routing/features.ts";
 import { isHttp, routeText } from "../routing/plan.ts";
 import type { Route } from "../routing/spec.ts";
 
@@ -15,8 +15,8 @@ export const needsHttps = (ports: Ports, route: Route): boolean =>
   isHttp(route) && portOfRoute(ports, route)?.protocol === "https";
 
 /** The features of level 7 that the release's routes use, named for messages. */
-export const level7ReleaseKeys = ({ routes, spec: { template } }: Routed): readonly string[] => [
-  ...level7RouteKeys({ routes }),
+export const listReleaseControls = ({ routes, spec: { template } }: Routed): readonly string[] => [
+  ...listRouteControls({ routes }),
   ...(routes.some((route) => needsHttps(template.ports, route)) ? [httpsKey] : []),
 ];
 

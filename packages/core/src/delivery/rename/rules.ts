@@ -1,11 +1,11 @@
 /** `aether app rename`: a rename at once. One that a blueprint asks for is in blueprint-renames.ts. */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { scopedNameOf } from "../../workloads/names/names.ts";
-import { ServiceRenamed } from "../application/events.ts";
 import { services } from "../application/state.ts";
 import { RenameApplication, RenameService } from "./commands.ts";
 import { renameApplication, renamePart, type Rename } from "./plan.ts";
@@ -32,9 +32,7 @@ export const renameRules = [
 ];
 
 export const renameLevelRefusal = (world: World): Rejection | null =>
-  featureLevelOf(world) < ServiceRenamed.level
-    ? reject("feature_level", `a rename needs feature level ${ServiceRenamed.level}`, "see: aether cluster upgrade --help")
-    : null;
+  !supports(world, "renames") ? refuseFeature("renames") : null;
 
 const toDecision = (rename: Rename | Rejection): Decision =>
   "rejected" in rename ? rename : { events: rename.events, answer: { renamed: rename.renamed } };

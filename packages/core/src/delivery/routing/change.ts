@@ -10,6 +10,7 @@
  * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators. It may have hosts and ports
  * that a tenant may not.
  */
+import type { AgentFeature } from "../../kernel/features.ts";
 import { agentRefusal, clusterRefusal, routingNeeds } from "../ingress/abilities.ts";
 import { isIpAddress } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
@@ -20,7 +21,7 @@ import type { World } from "../../kernel/world.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { cloudTlsRefusal } from "./cloud-tls.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
-import { http2Key, level6RouteKeys, level7RouteKeys, usesHttp2 } from "./features.ts";
+import { http2Key, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
 import { pageBytesOf } from "./guards.ts";
 import { isWildcard, wildcardOver } from "./plan.ts";
 import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
@@ -57,7 +58,7 @@ export function setRouting(
   if (fault !== undefined) return reject("invalid", `routing ${id}: ${fault}`);
 
   const hasAddresses = routing.sides.some(({ instances }) => instances.some(({ address }) => address !== undefined));
-  const tooOld = hasAddresses ? clusterRefusal(world, "an instance's private address", 7) : undefined;
+  const tooOld = hasAddresses ? clusterRefusal(world, "an instance's private address", "privateNetwork") : undefined;
   if (tooOld !== undefined) return tooOld;
 
   // Routes that were accepted once are not checked again when only instances or weights change, even if they would be refused by now.
@@ -124,7 +125,7 @@ const hasSameRoutes = (before: Routing, after: Routing): boolean =>
   before.tenant === after.tenant &&
   isSameJson(before.routes, after.routes) &&
   usesHttp2(before) === usesHttp2(after) &&
-  isSameJson(level7RouteKeys(before), level7RouteKeys(after));
+  isSameJson(listRouteControls(before), listRouteControls(after));
 
 /** What is wrong with the sides, or with the rules that send requests to a side. A routing may have no sides at all. */
 function sidesFault({ sides, rules }: Routing): string | undefined {
@@ -154,7 +155,7 @@ function wildcardRefusal(world: World, tenant: string | null, { host, tls }: Htt
   const coversTopLevelDomain = host.split(".").length < 3;
   if (tenant !== null && coversTopLevelDomain)
     return reject("forbidden", `a tenant cannot have the host ${host}`, "name a domain of your own, such as *.example.com");
-  return tls === "acme" ? clusterRefusal(world, `a certificate for ${host} by ACME's DNS challenge`, 7) : undefined;
+  return tls === "acme" ? clusterRefusal(world, `a certificate for ${host} by ACME's DNS challenge`, "dnsChallenge") : undefined;
 }
 
 /** A tenant gets no host by which the cluster itself is reached. `anyHost` is the bare `*`, which takes the requests for all other hosts. */
@@ -229,16 +230,18 @@ const openEntrances = (world: World) =>
   [...world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
 
 /** Every entrance serves every route, so the cluster and the agent of each entrance need the level. An agent that has not reported passes. */
-export function levelRefusal(world: World, keys: readonly string[], level: number): Rejection | undefined {
+export function levelRefusal(world: World, keys: readonly string[], feature: AgentFeature): Rejection | undefined {
   if (keys.length === 0) return undefined;
-  const features = keys.join(" and ");
-  const ofAgents = openEntrances(world).flatMap(({ id }) => agentRefusal(world, id, features, level) ?? []);
-  return clusterRefusal(world, features, level) ?? ofAgents[0];
+  const used = keys.join(" and ");
+  const ofAgents = openEntrances(world).flatMap(({ id }) => agentRefusal(world, id, used, feature) ?? []);
+  return clusterRefusal(world, used, feature) ?? ofAgents[0];
 }
 
 /** features.ts lists what needs feature level 6 or 7. For HTTP/2 to instances, each entrance must also run HAProxy. */
 function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
-  const tooOld = levelRefusal(world, level7RouteKeys(routing), 7) ?? levelRefusal(world, level6RouteKeys(routing), 6);
+  const tooOld =
+    levelRefusal(world, listRouteControls(routing), "routeControls") ??
+    levelRefusal(world, listRouteOptions(routing), "routeOptions");
   if (tooOld !== undefined) return tooOld;
 
   if (!usesHttp2(routing)) return undefined;

@@ -30,7 +30,7 @@ export const routingRules = [
       return reject("not_found", `no service ${id} has routes`, "see: aether ingress route list");
     const refusal =
       actorRefusal(world, context) ??
-      (maintenance && levelRefusal(world, ["maintenance"], 7)) ??
+      (maintenance && levelRefusal(world, ["maintenance"], "routeControls")) ??
       hiddenVisitorRefusal(theCluster(world)?.row.configuration, [allowedInMaintenance(id, maintenance)]);
     if (refusal != null) return refusal;
     if (isSameJson(row.maintenance ?? null, maintenance)) return { events: [] };

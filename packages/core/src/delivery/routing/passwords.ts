@@ -16,7 +16,7 @@ export const routePasswordGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     world.get(entrances, agent) === undefined
       ? []
-      : world.by(routings, "needs", routingNeeds.level7).flatMap(({ row }) => passwordPathsOf(row.routing)),
+      : world.by(routings, "needs", routingNeeds.controls).flatMap(({ row }) => passwordPathsOf(row.routing)),
   usersOf: (world, path) => world.by(routings, "secret", path).map(({ id }) => `the routes of ${id}`),
 };
 
@@ -38,7 +38,7 @@ export const passwordController: Controller = {
   reconcile(world, wakeup) {
     const ofSecrets = changedIds(wakeup, secrets.name).flatMap((path) => world.by(routings, "secret", path));
     const ids = wakeup.sweep
-      ? world.by(routings, "needs", routingNeeds.level7).map(({ id }) => id)
+      ? world.by(routings, "needs", routingNeeds.controls).map(({ id }) => id)
       : [...changedIds(wakeup, routings.name), ...ofSecrets.map(({ id }) => id)];
     return [...new Set(ids)].flatMap((id) => (passwordEvents(world, id).length === 0 ? [] : [SyncRoutingPasswords.of(id, {})]));
   },

@@ -52,7 +52,7 @@ export const Page = Schema.String.check(
 );
 
 /** What feature level 7 added to both kinds of route. */
-const level7Fields = {
+const controlFields = {
   /** The name of the instances' port. Default: their first. Proxies follow `targets` of each side, so two releases may differ. */
   to: Schema.optionalKey(PortName),
   /** Only visitors from these networks are served. */
@@ -71,7 +71,7 @@ export const HttpRoute = Schema.Struct({
   /** What the instances of its release speak. Proxies follow `http2` of each side, so two releases may differ. */
   protocol: Schema.optionalKey(Schema.Literals(["http2", "grpc"])),
   // The rest has feature level 7.
-  ...level7Fields,
+  ...controlFields,
   /** The secret, as the routing's tenant names it, whose lines are USER:PASSWORD. */
   passwordSecret: Schema.optionalKey(PasswordSecret),
   /** Shown when the proxy gets no answer from an instance. */
@@ -79,7 +79,7 @@ export const HttpRoute = Schema.Struct({
   maintenancePage: Schema.optionalKey(Page),
 });
 export type HttpRoute = typeof HttpRoute.Type;
-export const TcpRoute = Schema.Struct({ port: Port, ...level7Fields });
+export const TcpRoute = Schema.Struct({ port: Port, ...controlFields });
 export const Route = Schema.Union([HttpRoute, TcpRoute]);
 export type Route = typeof Route.Type;
 

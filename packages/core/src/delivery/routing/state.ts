@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
-import { hasCloudTls, level6RouteKeys, level7RouteKeys, usesHttp2 } from "./features.ts";
+import { hasCloudTls, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
 import { pageBytesOf, passwordPathsOf } from "./guards.ts";
 import { wildcardOver } from "./plan.ts";
 import { isHttp, type Maintenance, type Routing, type RoutingReport } from "./spec.ts";
@@ -21,8 +21,8 @@ export interface RoutingRow {
   readonly passwordRevisions?: Readonly<Record<string, number>>;
 }
 
-export const needsLevel7 = ({ routing, maintenance }: RoutingRow): boolean =>
-  maintenance !== undefined || level7RouteKeys(routing).length > 0;
+export const usesRouteControls = ({ routing, maintenance }: RoutingRow): boolean =>
+  maintenance !== undefined || listRouteControls(routing).length > 0;
 
 export const routingsMax = 1_000;
 /** The receipt of an entrance that is so far behind is dropped: it may have closed long ago. */
@@ -34,9 +34,9 @@ export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant"
     host: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => host))],
     wildcard: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => wildcardOver(host)))],
     needs: (row) => [
-      ...(level6RouteKeys(row.routing).length > 0 ? [routingNeeds.level6] : []),
+      ...(listRouteOptions(row.routing).length > 0 ? [routingNeeds.options] : []),
       ...(usesHttp2(row.routing) ? [routingNeeds.haproxy] : []),
-      ...(needsLevel7(row) ? [routingNeeds.level7] : []),
+      ...(usesRouteControls(row) ? [routingNeeds.controls] : []),
       ...(row.routing.routes.some(hasCloudTls) ? [routingNeeds.cloud] : []),
       ...(pageBytesOf(row.routing.routes) > 0 ? [routingNeeds.pages] : []),
     ],

@@ -4,7 +4,7 @@
  * It compares the world before and after the change, so it needs no list of commands. Its cost is that of the things which the change
  * touches. It is in `delivery` because a service's volumes are those of its release, before any workload has that spec.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
@@ -12,7 +12,6 @@ import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../storage/stakes/shapes.ts";
 import { describeVolume, nameOfStake, ownerOfVolume, type NameVolume } from "../../storage/stakes/volume.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
-import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { applicationSlot, applicationVolumeIds, isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -156,7 +155,7 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
       if (!hasData(volume) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner) return [];
       if (owner === null && isStandalone(volume.id)) return [];
       // Without records of owners, every application that is removed and deployed again would look like a stranger.
-      const mayBeItsOwn = owner === null && featureLevelOf(before) < VolumeKeptFor.level;
+      const mayBeItsOwn = owner === null && !supports(before, "dataProtection");
       const needsConsent = !adoptsByName(next, volume.id) && !mayBeItsOwn;
       return { ...describeVolume(before, volume, "handed-over", nameVolume), needsConsent, newOwner: next.owner };
     });

@@ -1,6 +1,6 @@
 /** Asking for a fence, confirming it and cancelling it. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { silenceShowsMs } from "../../cluster/disruption/quorum-can-spare.ts";
 import { disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { members } from "../../cluster/member/state.ts";
@@ -90,7 +90,7 @@ function confirmPresentHost(world: World, node: string, statement: Statement, at
 function recordWipe(world: World, node: string, { because }: Statement): readonly DomainEvent[] {
   const freed = givenUp(world, node).map(({ id }) => PlacementAbandoned.of(id, { because }));
   const isKnown = stateOf(world, node) === "proven" && world.get(fences, node)?.row.wiped === true;
-  return isKnown || featureLevelOf(world) < FenceHostWiped.level ? freed : [FenceHostWiped.of(node, { because }), ...freed];
+  return isKnown || !supports(world, "hostWipes") ? freed : [FenceHostWiped.of(node, { because }), ...freed];
 }
 
 /** Ends these placements of one node, as far as the statement covers them. Refused if it covers none of them. */
@@ -109,7 +109,7 @@ function abandon(waiting: readonly Placement[], { because, wiped }: Statement): 
 
 /** Whether the fence is proven only by the lease, while the node may still run work that outlives a lease. */
 const outlastsProof = (world: World, node: string): boolean =>
-  world.get(fences, node)?.row.proof?.by === "lease" && featureLevelOf(world) >= 6 && mayRunOn(world, node);
+  world.get(fences, node)?.row.proof?.by === "lease" && supports(world, "cutOffPolicy") && mayRunOn(world, node);
 
 /** The `stay` placements of a node that the cluster has given up. No proof ends the singletons among them. */
 function givenUp(world: World, node: string) {

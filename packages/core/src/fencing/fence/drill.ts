@@ -1,8 +1,8 @@
 /** What would stop if the members were gone now (docs/concepts/without-members.md). */
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agentLevelOf, agents, portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { Stored, World } from "../../kernel/world.ts";
@@ -88,9 +88,9 @@ function explainStop(
 }
 
 function tooOld(world: World, node: string): Cause | null {
-  if (featureLevelOf(world) < portHoldsFeatureLevel)
+  if (!supports(world, "portHolds"))
     return { why: "the cluster is not finalized at 0.6.0", next: "aether cluster upgrade --finalize" };
-  return agentLevelOf(world, node) < portHoldsFeatureLevel
+  return !agentSupports(world, node, "portHolds")
     ? { why: "its agent is older than 0.6.0", next: `upgrade the agent of ${node}` }
     : null;
 }

@@ -1,7 +1,7 @@
 /** How a node is fenced: what an operator has declared, or the defaults. */
 import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
 import { agents, isMonitored, isMemberName, agentLifecycle } from "../../cluster/agent/state.ts";
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -9,7 +9,7 @@ import { members } from "../../cluster/member/state.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { chassisTable } from "../chassis/state.ts";
-import { FenceDeviceVerified, type Fencing, type FencingEvent } from "./events.ts";
+import { type Fencing, type FencingEvent } from "./events.ts";
 import { deviceAddresses, fenceLevelsMax, type FenceLevel, type PowerFenceLevel } from "./levels.ts";
 
 /** Names of devices, oldest first. They count only for the host whose agent has this key. */
@@ -115,7 +115,7 @@ export function isProvided(world: World, node: string): boolean {
   return !mayWork || agent.address === host || (agent.address === "127.0.0.1" && host?.startsWith("127.") === true);
 }
 
-export const verifiesDevices = (world: World): boolean => featureLevelOf(world) >= FenceDeviceVerified.level;
+export const verifiesDevices = (world: World): boolean => supports(world, "deviceVerification");
 
 /** Names what the level switches. It holds no credentials, so a new password keeps a device verified. It is stored, and must not change. */
 export function deviceName(world: World, node: string, level: PowerFenceLevel): string {

@@ -1,8 +1,8 @@
 /** The rules of the provider and of logins. */
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
-import { LogTimeRewound } from "../../cluster/cluster/events.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
 import { loginName } from "../../kernel/person.ts";
@@ -23,8 +23,7 @@ export const oidcRules = [
     const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
     if (refused !== null) return refused;
     const newer = provider.dashboard === true ? "a login on the dashboard" : provider.clientSecret && "a client secret";
-    if (newer !== undefined && featureLevelOf(world) < 6)
-      return reject("feature_level", `${newer} needs feature level 6`, "see: aether cluster upgrade --help");
+    if (newer !== undefined && !supports(world, "loginOptions")) return refuseFeature("loginOptions", newer);
     const missing = provider.grants.find(
       ({ tenant }) => tenant !== undefined && world.get(tenants, tenant) === undefined,
     )?.tenant;
@@ -79,7 +78,7 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
  */
 function forgottenIssuesMax(world: World): number {
   const cluster = theCluster(world);
-  if (cluster?.row.timesAhead === undefined || featureLevelOf(world) < LogTimeRewound.level) return 0;
+  if (cluster?.row.timesAhead === undefined || !supports(world, "timeRepair")) return 0;
   return cluster.index;
 }
 

@@ -1,4 +1,5 @@
 /** The nouns `signers` and `signature` (docs/internals/identity/signing.md). */
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { ViewKey } from "../../kernel/view-key.ts";
 import type { NounView } from "../../kernel/view.ts";
@@ -13,7 +14,7 @@ import { signaturesInView, signersInView } from "./view-key.ts";
 const toAll = <R>(key: ViewKey<R>): NounView<R, R> => ({
   key,
   to: "all",
-  render: (row, level) => (level >= 6 ? row : undefined),
+  render: (row, level) => (levelSupports(level, "signers") ? row : undefined),
 });
 
 export const signersNoun = defineNoun({

@@ -2,9 +2,6 @@
 
 export const agentUpgradeKind = "agent-upgrade";
 
-/** Agents of an earlier feature level cannot take the order. */
-export const agentUpgradeLevel = 6;
-
 /** The same for both steps. `stage` is done when the agent holds the release; `trial` when it runs it for good. */
 export interface AgentUpgradeOrder {
   readonly release: string;

@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { BeginDisruption, disruptionRequest, EndDisruption } from "../../cluster/disruption/commands.ts";
 import { disruptionFields } from "../../cluster/disruption/events.ts";
 import { budgetId, describeDisruption, disruptionOf, hasBudget } from "../../cluster/disruption/state.ts";
-import { reject } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 
@@ -33,9 +33,7 @@ export const disruptionRoutes = routeGroup("disruption", "The budget that lets o
     payload: Schema.Struct(disruptionRequest),
     success: Written,
     command: (world, { payload }) =>
-      hasBudget(world)
-        ? BeginDisruption.unparsed(budgetId, payload)
-        : reject("feature_level", "the budget for disruptions needs feature level 6", "see: aether cluster upgrade --help"),
+      hasBudget(world) ? BeginDisruption.unparsed(budgetId, payload) : refuseFeature("disruptionBudget"),
   }),
   end: route({
     method: "POST",

@@ -7,6 +7,7 @@ import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { jsonFault } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
 import { reboots } from "../reboot/state.ts";
@@ -157,7 +158,7 @@ export function targetRefusal(world: World, kind: Pick<Kind, "name" | "executor"
   if (agent === undefined || agentLifecycle(agent) !== "active") return refusal("it has no agent");
   if (agent.observeOnly) return observeOnlyRefusal(world, node);
   if (agent.report === null) return refusal("its agent has never reported");
-  return agent.report.state.level < TargetPlanned.level
+  return !levelSupports(agent.report.state.level, "operations")
     ? refusal("its agent is older than release 0.6.0", "upgrade the agent first")
     : null;
 }

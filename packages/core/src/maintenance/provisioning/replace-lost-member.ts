@@ -1,8 +1,7 @@
 /** Which lost member gets a new machine next. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
 import { nextHealingStep } from "../../fencing/fence/healing.ts";
-import { FenceRequested } from "../../fencing/fence/events.ts";
 import { isProvided } from "../../fencing/levels/state.ts";
 import { cloudInstances, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
@@ -16,7 +15,7 @@ export const lostSince = ({ at }: Stored, row: CloudInstanceRow | undefined, lea
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
 
 /** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
-export const healsByFence = (world: World): boolean => featureLevelOf(world) >= FenceRequested.level;
+export const healsByFence = (world: World): boolean => supports(world, "fences");
 
 export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean =>
   !left && (duty === "joining" || duty === "on-duty");

@@ -2,6 +2,7 @@
 
 import { agents, agentLifecycle, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
@@ -96,7 +97,7 @@ function incarnationToReboot(world: World, node: string): number | Rejection {
       obstacle,
       agent.contact === "reachable" ? `see: aether node show ${node}` : "--skip-silent leaves out the silent nodes of a pool",
     );
-  if ((agent.report?.state.level ?? 0) < NodeRebootPlanned.level)
+  if (!levelSupports(agent.report?.state.level, "reboots"))
     return refusal("its agent is older than release 0.5.0", "upgrade the agent first");
   return agent.incarnation;
 }

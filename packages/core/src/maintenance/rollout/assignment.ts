@@ -3,6 +3,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { isNewer, type NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
@@ -32,7 +33,7 @@ export const nodeSystemView: NounView<NodeSystemRow, NodeSystemView> = {
   follows: hostDeployments.name,
   // The level is checked here and not by `needs`: an older agent would list the row as refused, although nothing is asked of it yet.
   render({ deployment }, level, world): NodeSystemView | undefined {
-    const system = level < NodeSystemReported.level ? undefined : world.get(hostDeployments, deployment)?.row.system;
+    const system = !levelSupports(level, "rollouts") ? undefined : world.get(hostDeployments, deployment)?.row.system;
     return system && { desired: resolveSystem(world, system) };
   },
   receipt: ReportNodeSystem.type,

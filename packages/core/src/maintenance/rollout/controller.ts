@@ -5,7 +5,7 @@
 import { nodeRoles } from "../../bundles/node-role/state.ts";
 import { roleRemovals } from "../../bundles/role-removal/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
+import { clusters, supports } from "../../cluster/cluster/state.ts";
 import { changedIds, type Controller, type Wakeup } from "../../kernel/controller.ts";
 import type { World } from "../../kernel/world.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
@@ -16,7 +16,6 @@ import { findUnassigned } from "./assignment.ts";
 import { AdvanceRollout, assignedAtOnce, AssignNodeSystems } from "./commands.ts";
 import { advance } from "./decide.ts";
 import { resolveSystem } from "./desired-system.ts";
-import { RolloutStarted } from "./events.ts";
 import { isOwed } from "./plan.ts";
 import { nodeSystems, pins, rollouts } from "./state.ts";
 
@@ -32,7 +31,7 @@ export const rolloutController: Controller = {
   // node runs and is owed, whether other work holds the node, and the terms and the outcome of a rollout.
   watches: [...ofNodes, ...ofSelection, ...ofWork].map(({ name }) => name),
   reconcile(world, wakeup, now) {
-    if (featureLevelOf(world) < RolloutStarted.level) return [];
+    if (!supports(world, "rollouts")) return [];
     const changedIn = (tables: readonly { readonly name: string }[]) => tables.flatMap(({ name }) => changedIds(wakeup, name));
     const nodes = changedIn(ofNodes);
     const isAll = wakeup.sweep || changedIn(ofSelection).length > 0;

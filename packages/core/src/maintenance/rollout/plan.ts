@@ -4,8 +4,9 @@
 import { nodeRoles, roleOf } from "../../bundles/node-role/state.ts";
 import { roleRemovals } from "../../bundles/role-removal/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { isFlakeLocked, unlockedFlakeHint } from "../../metal/objects/flake.ts";
@@ -16,7 +17,7 @@ import type { OperationRequest } from "../operation/wave-plan.ts";
 import { defaultPolicy, targetsMax, type Policy } from "../operation/policy.ts";
 import { holderOf } from "../operation/state.ts";
 import { desiredSystem, labelOf, reportOf, resolveSystem, runningSystem } from "./desired-system.ts";
-import { RolloutStarted, type Direction } from "./events.ts";
+import { type Direction } from "./events.ts";
 import type { RolloutSpec } from "./kind.ts";
 import type { Probe, System } from "./protocol.ts";
 import { attemptsAt, nodeSystems, pins, revisionOf, rollouts, type NodeSystemRow } from "./state.ts";
@@ -47,12 +48,7 @@ const trialTermsOf = (world: World, { attempts = defaultAttempts, confirmWithinM
   withBootPolicy(world, { attempts, confirmWithinMs, rollback });
 
 export function findDeployment(world: World, name: string): HostDeployment | Rejection {
-  if (featureLevelOf(world) < RolloutStarted.level)
-    return reject(
-      "feature_level",
-      "rollouts need feature level 6, and this cluster is below it",
-      "see: aether cluster upgrade --help",
-    );
+  if (!supports(world, "rollouts")) return refuseFeature("rollouts");
   const deployment = world.get(hostDeployments, name)?.row;
   if (deployment !== undefined) return deployment;
   const near = nearest(
@@ -195,7 +191,7 @@ function stepBack(
 function agentRefusal(world: World, node: string): string | null {
   const level = world.get(agents, node)?.row.report?.state.level;
   if (level === undefined) return "its agent has never reported";
-  return level < RolloutStarted.level ? "its agent is older than release 0.6.0" : null;
+  return levelSupports(level, "rollouts") ? null : "its agent is older than release 0.6.0";
 }
 
 /**

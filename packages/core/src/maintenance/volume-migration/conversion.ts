@@ -1,15 +1,14 @@
 /** The rules for a migration that converts a disk from or to qcow2, or takes snapshots along. Both need feature level 7. */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "../../storage/migration/protocol.ts";
 import type { Volume } from "../../storage/volume/state.ts";
 import { whySnapshotsStay } from "../../workloads/scheduler/travelling-snapshots.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import type { Storage } from "../../workloads/spec/storage.ts";
-
-const level = 7;
 
 /** `spec` is that of the instance which wants the volume, if any does. */
 export function validateConversion(
@@ -18,10 +17,10 @@ export function validateConversion(
   spec: WorkloadSpec | undefined,
   to: Storage,
 ): Rejection | null {
-  if (featureLevelOf(world) < level || agentLevelOf(world, row.node) < level)
+  if (!supports(world, "volumeConversion") || !agentSupports(world, row.node, "volumeConversion"))
     return reject(
       "feature_level",
-      `a conversion from or to qcow2 needs feature level ${level}, and an agent of 0.7.0 on ${row.node}`,
+      `a conversion from or to qcow2 needs feature level ${levelFor("volumeConversion")}, and an agent of 0.7.0 on ${row.node}`,
       "see: aether cluster upgrade --help",
     );
   if (to.driver !== "qcow2" || spec?.template.vm?.engine === "qemu") return null;
@@ -44,9 +43,9 @@ export function firmwareRefusal({ id, row }: Volume, to: Storage, hasFirmwareVol
 
 /** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
 export function whyNotReceiver(world: World, move: VolumeMove, source: string, node: string): string | null {
-  const isOlder = agentLevelOf(world, node) < level;
+  const isOlder = !agentSupports(world, node, "volumeConversion");
   // Only the source knows whether an image is a linked clone, which an older agent would refuse to start.
-  const mayBeLinked = keepsImage(move) && featureLevelOf(world) >= level && agentLevelOf(world, source) >= level;
+  const mayBeLinked = keepsImage(move) && supports(world, "vmTemplates") && agentSupports(world, source, "vmTemplates");
   if (isOlder && (convertsImage(move) || mayBeLinked)) return "its agent is older than 0.7.0";
   // The folder's own snapshots and backups would include the image that the source keeps in it.
   if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")

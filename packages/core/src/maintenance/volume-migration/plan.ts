@@ -11,7 +11,7 @@
  * A volume's storage is its driver with its location, and `isSamePlace` compares those two. The drivers `shared` and `nfs` are shared
  * (`isShared`): every node reaches their data. All others are local.
  */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -382,7 +382,7 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
   const { members } = groupOfVolume(world, named);
   const unmet = whyNotOn(world, members, node);
   if (unmet !== null) return unmet;
-  if (members.length > 0 && agentLevelOf(world, node) < 7) return "its agent is older than 0.7.0";
+  if (members.length > 0 && !agentSupports(world, node, "applicationVolumes")) return "its agent is older than 0.7.0";
   // A volume stays behind if the instance only reads it, or has got it since the migration began.
   const readByMembers = members.flatMap(({ id, spec }) =>
     localVolumesOn(world, { workload: id, slot: "0", spec }, spec.template.volumes, plan.from),
@@ -454,7 +454,7 @@ const localVolumesOn = (
   node: string,
 ): readonly Volume[] => volumesOf(world, workload, slot, entries).filter(({ row }) => row.node === node && !isShared(row.driver));
 
-const hasOldAgent = (world: World, node: string): boolean => agentLevelOf(world, node) < 6;
+const hasOldAgent = (world: World, node: string): boolean => !agentSupports(world, node, "volumeMigration");
 
 const volumeConflict = (id: string, message: string): Rejection => reject("conflict", message, `see: aether volume show ${id}`);
 

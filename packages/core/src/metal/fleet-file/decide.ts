@@ -1,7 +1,8 @@
 /** All changes of a plan are one entry. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { levelFor, refuseFeature, type Feature } from "../../kernel/features.ts";
 import { declarationEvents } from "../objects/events.ts";
-import { findLevel6Key } from "../objects/host-deployment.ts";
+import { findRolloutKey } from "../objects/host-deployment.ts";
 import { fileKeyOf } from "../objects/keys.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -14,40 +15,36 @@ import { planFleet, type Change } from "./plan.ts";
 import { requestRollouts } from "./rollouts.ts";
 
 export const checkFeatureLevel = (world: World): Rejection | null =>
-  featureLevelOf(world) < declarationEvents.networks.declared.level
-    ? reject(
-        "feature_level",
-        "fleet files need feature level 5, and this cluster is below it",
-        "see: aether cluster upgrade --help",
-      )
-    : null;
+  !supports(world, "fleetFiles") ? refuseFeature("fleetFiles") : null;
 
 /** Refuses objects with keys of a higher feature level than the cluster has, because its older members could not read them. */
 export function checkKeyLevels(world: World, objects: FleetSpec): Rejection | null {
   const [tested] = specsIn(objects, "classes").find(([, spec]) => spec.tests !== undefined) ?? [];
-  if (tested !== undefined && featureLevelOf(world) < 7) {
+  if (tested !== undefined && !supports(world, "hardwareTests")) {
     const message = `the tests of class ${tested} need feature level 7, and the cluster is below it`;
     return reject("feature_level", message, "see: aether cluster upgrade --help");
   }
   const [removing] = specsIn(objects, "classes").find(([, spec]) => spec.removeRoleBundle !== undefined) ?? [];
-  if (removing !== undefined && featureLevelOf(world) < 7) {
+  if (removing !== undefined && !supports(world, "roleRemoval")) {
     const message = `remove_role_bundle of class ${removing} needs feature level 7, and the cluster is below it`;
     return reject("feature_level", message, "see: aether cluster upgrade --help");
   }
-  if (featureLevelOf(world) >= 6) return null;
-  const newKeys = [
-    ...specsIn(objects, "hostDeployments").map(([name, spec]) => [`host-deployment ${name}`, findLevel6Key(spec)]),
-    ...specsIn(objects, "classes").map(([name, spec]) => [`class ${name}`, spec.roleBundle && "roleBundle"]),
-    ...specsIn(objects, "pools").map(([name, spec]) => [
-      `pool ${name}`,
-      Object.keys(spec).find((key) => key.startsWith("rebalance")),
-    ]),
+  const refuseKey = (feature: Feature, object: string, key: string | undefined): readonly Rejection[] => {
+    if (key === undefined || supports(world, feature)) return [];
+    const message = `this ${fileKeyOf(key)} of ${object} needs feature level ${levelFor(feature)}, and the cluster is below it`;
+    return [reject("feature_level", message, "see: aether cluster upgrade --help")];
+  };
+  const findRebalanceKey = (spec: object) => Object.keys(spec).find((key) => key.startsWith("rebalance"));
+  const refusals = [
+    ...specsIn(objects, "hostDeployments").flatMap(([name, spec]) =>
+      refuseKey("rollouts", `host-deployment ${name}`, findRolloutKey(spec)),
+    ),
+    ...specsIn(objects, "classes").flatMap(([name, spec]) =>
+      refuseKey("roleBundles", `class ${name}`, spec.roleBundle && "roleBundle"),
+    ),
+    ...specsIn(objects, "pools").flatMap(([name, spec]) => refuseKey("rebalancing", `pool ${name}`, findRebalanceKey(spec))),
   ];
-  for (const [object, key] of newKeys) {
-    const message = `this ${fileKeyOf(key ?? "")} of ${object} needs feature level 6, and the cluster is below it`;
-    if (key !== undefined) return reject("feature_level", message, "see: aether cluster upgrade --help");
-  }
-  return null;
+  return refusals[0] ?? null;
 }
 
 export const fleetRules = [

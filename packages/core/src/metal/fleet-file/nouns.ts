@@ -1,7 +1,8 @@
 /** A noun for each kind of object but pools, which have theirs. */
 import * as Schema from "effect/Schema";
+import { levelFor } from "../../kernel/features.ts";
 import { declarationEvents } from "../objects/events.ts";
-import { findLevel6Key, type HostDeployment } from "../objects/host-deployment.ts";
+import { findRolloutKey, type HostDeployment } from "../objects/host-deployment.ts";
 import { fileKeyOf } from "../objects/keys.ts";
 import { unpinned, type NodeClass } from "../objects/objects.ts";
 import * as state from "../objects/state.ts";
@@ -68,13 +69,17 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
       );
     },
     ...(kind === "hostDeployments" && {
-      level: (wanted) => (findLevel6Key((wanted as { readonly spec: HostDeployment }).spec) === undefined ? 5 : 6),
+      level: (wanted) =>
+        findRolloutKey((wanted as { readonly spec: HostDeployment }).spec) === undefined
+          ? levelFor("fleetFiles")
+          : levelFor("rollouts"),
     }),
     ...(kind === "classes" && {
       level(wanted) {
         const { tests, roleBundle, removeRoleBundle } = (wanted as { readonly spec: NodeClass }).spec;
-        if (tests !== undefined || removeRoleBundle !== undefined) return 7;
-        return roleBundle === undefined ? 5 : 6;
+        if (tests !== undefined) return levelFor("hardwareTests");
+        if (removeRoleBundle !== undefined) return levelFor("roleRemoval");
+        return roleBundle === undefined ? levelFor("fleetFiles") : levelFor("roleBundles");
       },
     }),
     check: (before, after, changed) => {

@@ -3,7 +3,7 @@
  * shows first.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { RolloutRequested } from "../../maintenance/rollout/events.ts";
@@ -14,7 +14,7 @@ import { specsIn, type FleetSpec } from "./kinds.ts";
 import type { Change } from "./plan.ts";
 
 const changedDeployments = (world: World, changes: readonly Change[]) =>
-  featureLevelOf(world) < RolloutRequested.level
+  !supports(world, "rollouts")
     ? []
     : changes.flatMap(({ kind, name, after }) =>
         kind === "hostDeployments" && after !== null ? [{ name, deployment: after as HostDeployment }] : [],

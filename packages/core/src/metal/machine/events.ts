@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { TokenId } from "../../cluster/agent-token/commands.ts";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { GroupName, Labels } from "../../kernel/labels.ts";
 import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { MachineIdentity } from "../hardware/inventory.ts";
@@ -160,7 +161,7 @@ export const InstallAttemptFailed = event("InstallAttemptFailed", { step: StepNa
 export const MachineAgentCertified = event("MachineAgentCertified", { key: Sha256 });
 export const MachineSystemReported = event("MachineSystemReported", { stamp: Stamp, ...SystemReport.fields });
 
-const sinceLevel7 = { v: 1, level: 7 } as const;
+const ofHardwareTests = { v: 1, level: levelFor("hardwareTests") } as const;
 export const TestResults = listOf(
   Schema.Struct({ part: Schema.Literals(testedParts), passed: Schema.Boolean, text: text(2 * testLimits.textChars) }),
   testLimits.results,
@@ -169,22 +170,22 @@ export const TestResults = listOf(
 export const testProgressFields = { suite: Sha256, part: Schema.Literals(testedParts), percent: between(0, 100) };
 
 /** It has booted an image that can test it, or an operator wants the tests again. Earlier results are void. */
-export const MachineTestsRequested = defineEvent({ ...sinceLevel7, type: "MachineTestsRequested", fields: {} });
+export const MachineTestsRequested = defineEvent({ ...ofHardwareTests, type: "MachineTestsRequested", fields: {} });
 /** `boot`: the hash of the installer's key. */
 export const MachineTestProgressed = defineEvent({
-  ...sinceLevel7,
+  ...ofHardwareTests,
   type: "MachineTestProgressed",
   fields: { boot: Sha256, ...testProgressFields },
 });
 /** `inventory`: the digest of the hardware that was tested. */
 export const MachineTested = defineEvent({
-  ...sinceLevel7,
+  ...ofHardwareTests,
   type: "MachineTested",
   fields: { inventory: Sha256, suite: Sha256, results: TestResults },
 });
 /** An operator lets this hardware in without passed tests. */
 export const MachineAccepted = defineEvent({
-  ...sinceLevel7,
+  ...ofHardwareTests,
   type: "MachineAccepted",
   fields: { inventory: Sha256, reason: Reason },
 });

@@ -1,6 +1,7 @@
 /** The commands about hardware tests: the reports of an installer, and an operator's two answers to a failure. hardware-tests.ts has the rule. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { factText } from "../hardware/facts.ts";
 import { testLimits } from "../install-protocol/hardware-tests.ts";
 import { decided, forInstaller } from "./announce.ts";
@@ -84,6 +85,6 @@ function accept(tx: MachineTx, { reason }: typeof commands.AcceptMachine.Type): 
 }
 
 function checkLevel({ world }: MachineTx): Rejection | null {
-  if (featureLevelOf(world) >= events.MachineTested.level) return null;
-  return reject("feature_level", "hardware tests need feature level 7", "see: aether cluster upgrade --help");
+  if (supports(world, "hardwareTests")) return null;
+  return refuseFeature("hardwareTests");
 }

@@ -2,7 +2,7 @@
 import { AgentDrainCancelled, AgentDrainStarted, AgentLeft, AgentShutdownStarted } from "../../cluster/agent/events.ts";
 import type { AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { volumesOn } from "../../cluster/member/removal-risks.ts";
@@ -100,7 +100,7 @@ export function dataLeft(tx: MachineTx, verb: Verb): Wait | null {
  * lacks the field.
  */
 export function volumeConsentRefusal(tx: MachineTx, verb: Verb, confirmed: readonly string[] = []): Rejection | null {
-  if (agentOf(tx) === undefined || featureLevelOf(tx.world) < 7) return null;
+  if (agentOf(tx) === undefined || !supports(tx.world, "dataProtection")) return null;
   const stakes = findStakesOfDisk(tx.world, nodeOf(tx));
   return consentRefusal(verb === "retire-unwiped" ? withDiskKept(stakes) : stakes, confirmed);
 }

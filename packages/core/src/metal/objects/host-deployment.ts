@@ -153,7 +153,7 @@ function firstWindowFault(written: unknown): string | undefined {
 }
 
 /** The keys that came with release 0.6.0, which has feature level 6. */
-const level6Keys = {
+const rolloutKeys = {
   waves: optional(
     list({ schema: policyFields.waveSize, rule: 'a number of nodes, or a share such as "25%"', json: {} }, 16),
     '[1, "10%"]',
@@ -187,16 +187,16 @@ export const hostDeployment = table({
   maxUnavailable: defaulted(whole(1, 10_000), 1, "2", "How many of its nodes may be down at a time, for any reason."),
   confirmWithinMs: defaulted(duration(1_000), "15m", '"5m"', "How long a node has to be healthy again."),
   rollback: defaulted(truth, true, "false", "Whether a node that is not goes back to its former system."),
-  ...level6Keys,
+  ...rolloutKeys,
 });
 export type HostDeployment = typeof hostDeployment.schema.Type;
 
 /** The stored name of a key that a member of 0.5.0 cannot read, if it has one. */
-export function findLevel6Key(deployment: HostDeployment): string | undefined {
+export function findRolloutKey(deployment: HostDeployment): string | undefined {
   const { system } = deployment;
   const isNew =
     system.driver === "packages" ||
     system.driver === "bundle" ||
     (system.driver === "nixos" && (system.storePath ?? system.cache ?? system.cacheKeys) !== undefined);
-  return isNew ? "system" : Object.keys(level6Keys).find((key) => key in deployment);
+  return isNew ? "system" : Object.keys(rolloutKeys).find((key) => key in deployment);
 }

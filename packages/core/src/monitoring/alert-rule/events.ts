@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
+import { levelFor } from "../../kernel/features.ts";
 import { RuleName, Severity } from "../alert/events.ts";
-import { alertsFeatureLevel } from "../alert/names.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching } from "../../kernel/fields.ts";
 import { measureNames } from "../telemetry/measures.ts";
@@ -29,7 +29,7 @@ export const RuleSettings = Schema.Struct({
 });
 export type RuleSettings = typeof RuleSettings.Type;
 
-const first = { v: 1, level: alertsFeatureLevel } as const;
+const first = { v: 1, level: levelFor("alerts") } as const;
 
 export const AlertRuleSet = defineEvent({ ...first, type: "AlertRuleSet", fields: { settings: RuleSettings } });
 export const AlertRuleRemoved = defineEvent({ ...first, type: "AlertRuleRemoved", fields: {} });

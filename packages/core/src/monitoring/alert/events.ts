@@ -1,8 +1,8 @@
 import * as Schema from "effect/Schema";
 import { severities } from "../../kernel/condition.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
-import { alertsFeatureLevel } from "./names.ts";
 
 export const summaryCharsMax = 400;
 export const subjectsMax = 20_000;
@@ -43,7 +43,7 @@ export type Statement = Schema.Struct<typeof statement>["Type"];
 export const Resolution = Schema.Literals(["well", "gone", "rule"]);
 export type Resolution = typeof Resolution.Type;
 
-const first = { v: 1, level: alertsFeatureLevel } as const;
+const first = { v: 1, level: levelFor("alerts") } as const;
 
 /** `noun` is that of the alert's subject. `subjects` is set for an overflow, the alert that many subjects share (names.ts). */
 export const AlertRaised = defineEvent({

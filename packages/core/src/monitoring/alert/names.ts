@@ -1,8 +1,5 @@
 /** Ids of alerts, and patterns over them. No imports: the command loads this alone. */
 
-/** The feature level of alerts, their rules and their receivers. */
-export const alertsFeatureLevel = 5;
-
 /** This many subjects of a rule get an alert each. The others share one alert, called the overflow. */
 export const separateMax = 100;
 export const overflowSubject = "+more";

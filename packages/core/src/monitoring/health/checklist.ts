@@ -3,7 +3,7 @@
  * read whole tables. So they are made only for a request, and are no part of the verdict that the dashboard gets after each change.
  */
 import { backupsOf } from "../../cluster/backup-job/state.ts";
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
@@ -12,7 +12,7 @@ import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { mountingWorkloads, volumeFullName } from "../../workloads/placement/volume-users.ts";
 import { isTiedToNode } from "../../workloads/spec/lease.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { alertsFeatureLevel, someOf } from "../alert/names.ts";
+import { someOf } from "../alert/names.ts";
 import { receivers } from "../receiver/state.ts";
 import type { Verdict } from "./shapes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
@@ -81,7 +81,7 @@ function findSpotMembers(world: World): string | null {
 }
 
 function findMissingReceivers(world: World): string | null {
-  if (featureLevelOf(world) < alertsFeatureLevel) return null;
+  if (!supports(world, "alerts")) return null;
   const types = [...world.all(receivers)].filter(({ row }) => row.paused === null).map(({ row }) => row.spec.target.type);
   if (types.every((type) => type === "heartbeat")) return "no receiver gets the alerts";
   return types.includes("heartbeat") ? null : "no heartbeat tells an outside monitor that the cluster is alive";

@@ -1,7 +1,8 @@
 /** What `aether health` says of a private network that is missing or slow. These are notes, since neither is a fault. */
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
+import { networkSectionIn } from "../../config/network-settings.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { networkNodes } from "../../network/node/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -17,6 +18,6 @@ export function networkNotes(world: World): readonly string[] {
   // With `mode = "off"` the operator has chosen. The nodes of a local cluster are on loopback.
   const hasChosen = networkSectionIn(cluster.configuration).mode === "off";
   if (hasChosen || cluster.provider === "local" || world.count(workloads) === 0) return [];
-  const when = cluster.featureLevel < networkFeatureLevel ? "finalize the upgrade, then turn" : "turn";
+  const when = levelSupports(cluster.featureLevel, "privateNetwork") ? "turn" : "finalize the upgrade, then turn";
   return [`traffic between workloads on different nodes is not encrypted; ${when} on the private network: aether network count`];
 }

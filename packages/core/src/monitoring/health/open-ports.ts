@@ -2,7 +2,8 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
+import { networkSectionIn } from "../../config/network-settings.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { someOf } from "../alert/names.ts";
@@ -20,6 +21,6 @@ export function openPortNotes(world: World): readonly string[] {
   // With `private_ports = false` the operator has chosen open ports.
   if (networkSectionIn(cluster.configuration).private_ports === false) return [];
   const risk = "workloads' automatically chosen ports are OPEN to strangers and other tenants, and a container's also behind ufw";
-  const when = cluster.featureLevel < networkFeatureLevel ? "finalize the upgrade, then close them" : "close them";
+  const when = levelSupports(cluster.featureLevel, "privatePorts") ? "close them" : "finalize the upgrade, then close them";
   return [`${risk}; ${when}: aether cluster close-ports`];
 }

@@ -7,9 +7,8 @@ import type { AlertShown } from "../alert/shapes.ts";
 import { showFiring } from "../alert/show.ts";
 import { firingRow, isCovered, silencePatterns, statementOf } from "../alert/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { clusters, featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { clusters, supports, theCluster } from "../../cluster/cluster/state.ts";
 import { findOpenings } from "../../identity/admin/openings.ts";
-import { SignersSet } from "../../identity/signature/events.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
@@ -102,13 +101,13 @@ export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
 function signingNotes(world: World): readonly string[] {
   if (signerPolicyOf(world) !== null)
     return findOpenings(world).map((opening) => `every operator can reach the cluster secret: ${opening}`);
-  if (featureLevelOf(world) < SignersSet.level) return [];
+  if (!supports(world, "signers")) return [];
   return ["there are no signers, so releases and systems run unsigned; see: aether cluster signer set --help"];
 }
 
 /** Below feature level 6 agents cannot be upgraded yet, and `aether cluster upgrade` says so. */
 function oldAgentNotes(world: World): readonly string[] {
-  const old = featureLevelOf(world) < SignersSet.level ? [] : world.by(agents, "has", "no-guards").map(({ id }) => id);
+  const old = supports(world, "signers") ? world.by(agents, "has", "no-guards").map(({ id }) => id) : [];
   const lack = "check no signatures, do not keep tenants' data apart, and take no rollout";
   return old.length === 0 ? [] : [`agents older than 0.6.0 ${lack}: ${someOf(old, 5)}; run: aether cluster upgrade`];
 }

@@ -1,10 +1,10 @@
 /** Sinks that get the lines of all workloads. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { listOf, matching } from "../../kernel/fields.ts";
 import { Collector, HeaderName } from "../metrics-export/events.ts";
 import { hostPattern, MaxLagMs, SyslogAddress, SyslogTarget } from "../sink/fields.ts";
-import { logSinkFeatureLevel } from "./protocol.ts";
 
 /** Every agent gets these secrets, so they have a folder of their own: a sink cannot hand the nodes any other. */
 const Header = Schema.Struct({
@@ -33,7 +33,7 @@ export type LogSinkTarget = typeof LogSinkTarget.Type;
 export const LogSinkSpec = Schema.Struct({ target: LogSinkTarget, maxLagMs: MaxLagMs });
 export type LogSinkSpec = typeof LogSinkSpec.Type;
 
-const first = { v: 1, level: logSinkFeatureLevel } as const;
+const first = { v: 1, level: levelFor("logSinks") } as const;
 
 export const LogSinkSet = defineEvent({ ...first, type: "LogSinkSet", fields: { spec: LogSinkSpec } });
 export const LogSinkRemoved = defineEvent({ ...first, type: "LogSinkRemoved", fields: {} });

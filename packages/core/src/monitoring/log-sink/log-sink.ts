@@ -6,12 +6,13 @@ import { nothing, reject } from "../../kernel/command.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { referencesIn } from "../../workloads/spec/secrets.ts";
 import { RemoveLogSink, SetLogSink } from "./commands.ts";
 import { logSinkEvents, LogSinkRemoved, LogSinkSet, LogSinkSpec } from "./events.ts";
-import { logSinkFeatureLevel, logSinksInView, logSinksMax } from "./protocol.ts";
+import { logSinksInView, logSinksMax } from "./protocol.ts";
 import { logSinkRoutes } from "./routes.ts";
 import { evolveLogSink, logSinks, type LogSinkRow } from "./state.ts";
 import { showLogSink } from "./status.ts";
@@ -99,7 +100,7 @@ export const logSink = defineNoun({
   commands: rules,
   evolve: evolveLogSink,
   routes: [logSinkRoutes],
-  view: { key: logSinksInView, to: "all", render: (row, level) => (level >= logSinkFeatureLevel ? row : undefined) },
+  view: { key: logSinksInView, to: "all", render: (row, level) => (levelSupports(level, "logSinks") ? row : undefined) },
   conditions,
   backup,
 });

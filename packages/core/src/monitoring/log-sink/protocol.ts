@@ -2,7 +2,6 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { LogSinkRow } from "./state.ts";
 
-export const logSinkFeatureLevel = 7;
 export const logSinksMax = 4;
 
 export const logSinksInView = viewKey<LogSinkRow>("log-sink");

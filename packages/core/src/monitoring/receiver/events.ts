@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
+import { levelFor } from "../../kernel/features.ts";
 import { Next, Severity } from "../alert/events.ts";
-import { alertsFeatureLevel } from "../alert/names.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
 import { ReceiverSpec } from "./target.ts";
@@ -31,7 +31,7 @@ export type Message = typeof Message.Type;
 /** Empty: none. It holds no credentials, and nothing of what a server or a program has answered but its status. */
 export const Fault = diagnostic(500);
 
-const first = { v: 1, level: alertsFeatureLevel } as const;
+const first = { v: 1, level: levelFor("alerts") } as const;
 
 export const ReceiverSet = defineEvent({ ...first, type: "ReceiverSet", fields: { spec: ReceiverSpec } });
 export const ReceiverPaused = defineEvent({

@@ -1,11 +1,11 @@
 /** The events of an instance's private address. The id is the IP address. */
 import * as Schema from "effect/Schema";
-import { networkFeatureLevel } from "../../config/network-settings.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { listOf, NodeName, text } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
-const first = { v: 1, level: networkFeatureLevel } as const;
+const first = { v: 1, level: levelFor("privateNetwork") } as const;
 
 const place = { placement: text(200), node: NodeName };
 

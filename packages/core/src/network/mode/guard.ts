@@ -6,7 +6,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { keepPrivatePorts, networkDefaults, networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
+import { keepPrivatePorts, networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
 import { services } from "../../delivery/application/state.ts";
 import { OpenEntrance } from "../../delivery/ingress/commands.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
@@ -14,6 +14,7 @@ import { SetRouting } from "../../delivery/routing/commands.ts";
 import type { Routing } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { reject, type CommandType, type Rejection } from "../../kernel/command.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceOf } from "../../workloads/migration/state.ts";
@@ -55,7 +56,9 @@ function findRouterLack(world: World, node: string): string | undefined {
   const report = world.get(networkNodes, node)?.row.report?.state;
   if (report?.state === "unavailable") return report.why;
   const agent = world.get(agents, node)?.row.report?.state;
-  return agent !== undefined && agent.level < networkFeatureLevel ? `its agent has version ${agent.version}` : undefined;
+  return agent !== undefined && !levelSupports(agent.level, "privateNetwork")
+    ? `its agent has version ${agent.version}`
+    : undefined;
 }
 
 const guardedRouting = (type: CommandType): CommandType => ({

@@ -1,15 +1,15 @@
 /** The events of a node in the private network. The id is the node's name. */
 import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
-import { networkFeatureLevel } from "../../config/network-settings.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { between, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { parseIp } from "../../kernel/ip.ts";
 import { Ipv4 } from "../../workloads/spec/spec.ts";
 import { reportLimits } from "../protocol/report.ts";
 
-const first = { v: 1, level: networkFeatureLevel } as const;
+const first = { v: 1, level: levelFor("privateNetwork") } as const;
 const optional = Schema.optionalKey;
 
 export const blocksMax = 64;

@@ -1,6 +1,6 @@
 import { observedPublicHost, publicAddresses } from "../../cluster/public-address/state.ts";
-import { networkFeatureLevel } from "../../config/network-settings.ts";
 import { withHost } from "../../kernel/address.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { groups } from "../policy/groups.ts";
 import { networkNodesInView, type NetworkNodeView } from "../protocol/view-key.ts";
@@ -13,7 +13,7 @@ export const networkNodeView: NounView<NetworkNodeRow, NetworkNodeView> = {
   to: toWatchers,
   followsById: publicAddresses.name,
   render(row, level, world, id) {
-    if (level < networkFeatureLevel) return undefined;
+    if (!levelSupports(level, "privateNetwork")) return undefined;
     const { keys, nextKeys, endpoints = [] } = routerOf(row) ?? {};
     const publicHost = id === undefined ? undefined : observedPublicHost(world, id);
     return {

@@ -6,13 +6,14 @@
  */
 import { hash } from "node:crypto";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
 import { findStakes, touchedBy } from "../../delivery/stakes/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import { entryBytesMax, type DomainEvent, type Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { qualified, sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
@@ -31,7 +32,6 @@ import type { ObjectKind } from "../object/kind.ts";
 import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type DeclaredObject, type Named } from "../object/object.ts";
 import { findOwnership } from "../ownership/decide.ts";
-import { OwnerSet } from "../ownership/events.ts";
 import { ownerships } from "../ownership/state.ts";
 import { Attempt } from "./attempt.ts";
 import type { ApplyRequest } from "./commands.ts";
@@ -112,8 +112,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
 const isOfFleet = ({ kind }: Named): boolean => fleetKindOf(kind) !== undefined;
 
 function validateRequest(world: World, { objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
-  if (featureLevelOf(world) < OwnerSet.level)
-    return reject("feature_level", "applying all kinds at once needs feature level 6", "see: aether cluster upgrade --help");
+  if (!supports(world, "applyAllKinds")) return refuseFeature("applyAllKinds");
   const unknown = objects.find(({ kind }) => kindNamed(kind) === undefined);
   if (unknown !== undefined)
     return reject(

@@ -10,11 +10,12 @@
  * A source works on the access of its sponsor: the person who last set it. The source stops when that access ends.
  */
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { someOf } from "../../monitoring/alert/names.ts";
@@ -90,11 +91,11 @@ function decideSet(world: World, id: string, spec: SourceSpec, context: DecideCo
 function validateSettings(world: World, spec: SourceSpec, previous: SourceSpec | undefined): Rejection | null {
   const contradiction = validateSpec(spec);
   if (contradiction !== null) return contradiction;
-  if (spec.appName !== undefined && featureLevelOf(world) < 7)
-    return reject("feature_level", "--app-name needs feature level 7", "see: aether cluster upgrade --help");
+  if (spec.appName !== undefined && !supports(world, "applicationCopies"))
+    return refuseFeature("applicationCopies", "--app-name");
   const movedToken = previous === undefined ? null : movedTokenRefusal(previous, spec);
   if (movedToken !== null) return movedToken;
-  if (spec.forge?.logs === true && featureLevelOf(world) < 7)
+  if (spec.forge?.logs === true && !supports(world, "forgeLogs"))
     return reject(
       "feature_level",
       `--forge-logs needs feature level 7, the cluster is at ${featureLevelOf(world)}`,

@@ -1,6 +1,6 @@
 /** Why a commit's plan waits for a person. */
 import { hash } from "node:crypto";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
@@ -11,7 +11,7 @@ import type { Planned } from "../apply/plan.ts";
 import { idOf } from "../object/object.ts";
 import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
-import { faultsMax, GitVolumesAtStake } from "./events.ts";
+import { faultsMax } from "./events.ts";
 import { cutLines } from "./lines.ts";
 import { actorOf, type GitSource } from "./state.ts";
 import { formatVolumeReasons, volumeLinesMin } from "./volume-reasons.ts";
@@ -36,7 +36,7 @@ export function findGate(world: World, source: GitSource, command: typeof ApplyG
   // A volume's usage changes with each write, so an approval that quoted it would never hold.
   const quoted = formatStakes({ volumes: volumes.map((stake) => ({ ...stake, usedBytes: null })), serving: [] });
   const digest = hash("sha256", canonicalJson([command.commit.id, revision, [...quoted, ...others]])).slice(0, 16);
-  const ids = featureLevelOf(world) < GitVolumesAtStake.level ? [] : volumes.map(({ volume }) => volume);
+  const ids = supports(world, "dataProtection") ? volumes.map(({ volume }) => volume) : [];
   return { reasons, digest, volumes: ids };
 }
 

@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import type { Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec, type Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { applyCommitRule } from "./apply-commit.ts";
@@ -28,7 +29,7 @@ const backup: BackupCodec<GitSourceRow> = {
     const { spec, commit } = wanted as typeof Wanted.Type;
     return { ...freshSource, ...(observed as object | undefined), spec, base: commit };
   },
-  level: (wanted) => ((wanted as typeof Wanted.Type).spec.appName === undefined ? 0 : 7),
+  level: (wanted) => ((wanted as typeof Wanted.Type).spec.appName === undefined ? 0 : levelFor("applicationCopies")),
   restore: (id, _now, wanted) =>
     wanted === undefined ? [GitSourceRemoved.of(id, {})] : decoded(Wanted, wanted, (each) => [GitSourceRestored.of(id, each)]),
 };

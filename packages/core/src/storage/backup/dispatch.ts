@@ -2,7 +2,7 @@
  * Where a queued job on a volume can run, or what it waits for. It goes to the volume's own node, its `home`. Without one that answers, a
  * job that needs only the backup repository goes to the best bidder.
  */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
@@ -20,7 +20,7 @@ import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { drillTemplateOf } from "../job/drill-template.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { copyTargetsOf, isOfLevel7, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { copyTargetsOf, needsBackupTools, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
@@ -117,13 +117,13 @@ function firstInLine(world: World, instance: string): VolumeJob | undefined {
 
 /** Why the node's agent would do the job wrongly, or null. One before 0.7.0 would restore all files, or drop the excluded folders. */
 export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
-  if (agentLevelOf(world, node) >= 7) return null;
+  if (agentSupports(world, node, "backupTools")) return null;
   const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
-  if (!usesExclude && !isOfLevel7(task)) return null;
+  if (!usesExclude && !needsBackupTools(task)) return null;
   return `${usesExclude ? "exclude in [backup]" : "this job"} needs an agent of 0.7.0, and that of ${node} is older`;
 }
 
-export const isTooOld = (world: World, node: string): boolean => agentLevelOf(world, node) < VolumeJobOrdered.level;
+export const isTooOld = (world: World, node: string): boolean => !agentSupports(world, node, "volumeBackups");
 
 /** An instance needs all its volumes on one node. */
 function nodeOfSiblings(world: World, volume: string): string | undefined {
@@ -160,7 +160,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
-  const keptSets = "upkeep" in task && agentLevelOf(world, node) >= 7 ? listKeptSets(world, volume, policy.keep) : [];
+  const keptSets = "upkeep" in task && agentSupports(world, node, "backupSets") ? listKeptSets(world, volume, policy.keep) : [];
   const definition = vm !== undefined && ["backup", "drill"].includes(task.kind) ? runningSpecOf(world, volume) : undefined;
   const terms = {
     node,
@@ -188,7 +188,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
 /** The volume's policy, changed where an agent before 0.7.0 would do harm with it. */
 function policyFor(world: World, volume: string, task: JobTask, node: string): BackupPolicy {
   const policy = resolveBackupPolicy(world, volume, task);
-  if (agentLevelOf(world, node) >= 7) return policy;
+  if (agentSupports(world, node, "vmBackups")) return policy;
   // It would read the disk's file while the guest writes. With this method it copies the file in a pause, or fails.
   if (task.kind === "backup" && specOfVolume(world, volume)?.template.kind === "vm") return { ...policy, method: "snapshot" };
   // It would keep the misdated backups in place of the good ones.

@@ -1,7 +1,8 @@
 /** An instance that starts empty gets a job for each of its volumes. The job replaces the data as a restore does, so it can be undone. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
@@ -27,8 +28,7 @@ export function requestEmptying(
   slot: string,
   { bits }: DecideContext,
 ): { readonly events: readonly DomainEvent[]; readonly jobs: readonly string[] } | Rejection {
-  if (featureLevelOf(world) < 7)
-    return reject("feature_level", "an empty start needs feature level 7", "see: aether cluster upgrade --help");
+  if (!supports(world, "emptyStarts")) return refuseFeature("emptyStarts");
   const { template } = workload.row.spec;
   const name = instanceNameOf(world, workload, slot);
   // What the instance only reads is another's data, and so is a volume of the application.

@@ -8,6 +8,7 @@
  *
  * A job can have made something and still have a fault, such as that of its second hook. So steps 2 to 4 do not ask whether the job succeeded.
  */
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DecideContext } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -28,7 +29,6 @@ import { listSnapshots } from "./target.ts";
 import { recordVmBackups } from "./vm-backups.ts";
 import { isVmJob, vmJobFault } from "./vm-jobs.ts";
 import { noteWorkingPassword } from "./working-password.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -50,7 +50,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  const reported = featureLevelOf(world) < 7 ? withoutLevel7(fromNode) : fromNode;
+  const reported = supports(world, "backupTools") ? fromNode : withoutExcluded(fromNode);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
@@ -61,7 +61,7 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
 }
 
 /** The repository may hold backups of a newer cluster, and members below level 7 do not know these fields. */
-function withoutLevel7({ excluded: _excluded, ...outcome }: Outcome): Outcome {
+function withoutExcluded({ excluded: _excluded, ...outcome }: Outcome): Outcome {
   const backups = outcome.backups?.map(({ machine: _machine, set: _set, ...backup }) => backup);
   return { ...outcome, ...(backups && { backups }) };
 }

@@ -2,9 +2,10 @@
  * A restore, a rollback and a machine's revert keep the data that they replace, as a snapshot of each volume. So a rollback to that
  * snapshot undoes them. It is removed after a day, or earlier if room runs short (low-pools.ts).
  */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
@@ -22,13 +23,12 @@ import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf } from "./state.ts";
 import { excludedFoldersOf, listSnapshots } from "./target.ts";
 
-const level = 7;
 /** A removal that has failed is tried again after this time. */
 const retryMs = 3_600_000;
 
 /** Why a job on `node` would not keep the data of these volumes, or null. The node may still lack the room. */
 export function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
-  if (featureLevelOf(world) < level) return `that needs feature level ${level}`;
+  if (!supports(world, "restoreUndo")) return `that needs feature level ${levelFor("restoreUndo")}`;
   for (const volume of disks) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return "there is none";
@@ -36,7 +36,7 @@ export function whyNotKept(world: World, disks: readonly string[], node: string)
     if (listSnapshots(world, volume).filter(({ scheduled }) => !scheduled).length >= ownSnapshotsMax)
       return `${volume} has ${ownSnapshotsMax} snapshots`;
   }
-  if (agentLevelOf(world, node) < level) return `the agent of ${node} is older than 0.7.0`;
+  if (!agentSupports(world, node, "restoreUndo")) return `the agent of ${node} is older than 0.7.0`;
   return snapshotExcess(world, disks[0] ?? "", false, disks);
 }
 

@@ -12,8 +12,10 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -29,7 +31,7 @@ import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { peersOf } from "../drbd/state.ts";
 import { isAllDisks, ownSnapshotsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { isOfLevel7, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
+import { needsBackupTools, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
 import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
@@ -37,7 +39,6 @@ import { isTooOld } from "./dispatch.ts";
 import { jobsOf } from "./review.ts";
 import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
 import { disksWith } from "./vm-jobs.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
 import { specOfVolume } from "../volume/replicas.ts";
@@ -54,7 +55,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
   return (
     actorRefusal(world, context) ??
     foreignBackupRefusal(world, context, workload, id, task) ??
-    level7Refusal(world, id, task) ??
+    backupToolsRefusal(world, id, task) ??
     wholeMachineRefusal(world, id, task) ??
     taskRefusal(world, workload, id, task) ??
     queueRefusal(world, id, task)
@@ -62,10 +63,9 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
 }
 
 /** The tasks that read or restore single files, and the one that empties a volume. */
-function level7Refusal(world: World, id: string, task: JobTask): Rejection | null {
-  if (!isOfLevel7(task)) return null;
-  if (featureLevelOf(world) < 7)
-    return reject("feature_level", "this job needs feature level 7", "see: aether cluster upgrade --help");
+function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  if (!needsBackupTools(task)) return null;
+  if (!supports(world, "backupTools")) return refuseFeature("backupTools", "this job");
   if (task.kind === "drill")
     return reject("invalid", "a drill is of a whole machine", "see: aether workload backup verify --help");
   if (task.kind === "read" && task.disk !== undefined && !isAllDisks(task.from))

@@ -2,8 +2,8 @@
  * What differs for the backup, upkeep and restore of a whole virtual machine: the schedule's job, when a job fails, and what its commit
  * and its end record (docs/internals/storage/machine-backups.md).
  */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
@@ -34,8 +34,6 @@ export interface MachineDisk {
   readonly volume: string;
 }
 
-export const vmBackupLevel = 7;
-
 /** The instance's own volumes, without those that it only reads. */
 export const listMachineDisks = (workload: string, slot: string, { template }: WorkloadSpec): readonly MachineDisk[] =>
   template.volumes.flatMap((entry) => (isReader(entry) ? [] : { name: entry.name, volume: volumeIdOf(workload, slot, entry) }));
@@ -64,13 +62,13 @@ export const machineTaskOf = (
 export function planScheduledBackup(world: World, jobId: string, dueAt: number): Events | undefined {
   const volume = parentOf(jobId);
   const workload = world.get(workloads, workloadOfVolume(world, volume));
-  if (workload?.row.spec.template.kind !== "vm" || featureLevelOf(world) < vmBackupLevel) return undefined;
+  if (workload?.row.spec.template.kind !== "vm" || !supports(world, "vmBackups")) return undefined;
   const slot = slotOf(volume);
   const { spec } = asRunning(world, workload, slot).row;
   const disks = listMachineDisks(workload.id, slot, spec).filter((disk) => hasData(world, disk) && isScheduled(spec, disk));
   // A disk that a waiting update drops has no due times any more.
   const first = disks.find((disk) => entryOfVolume(world, disk.volume) !== undefined)?.volume ?? "";
-  const isAgentTooOld = agentLevelOf(world, world.get(volumes, first)?.row.node ?? "") < vmBackupLevel;
+  const isAgentTooOld = !agentSupports(world, world.get(volumes, first)?.row.node ?? "", "vmBackups");
   if (isAgentTooOld || !disks.some((disk) => disk.volume === volume)) return undefined;
   if (volume !== first) return [];
   const ownFirst = disks.toSorted((a, b) => Number(b.volume === volume) - Number(a.volume === volume));
@@ -86,7 +84,7 @@ function isScheduled({ backup, template }: WorkloadSpec, disk: MachineDisk): boo
 }
 
 export function findOldAgentFault(world: World, job: VolumeJobRow, node: string): string | null {
-  if (!isVmBackupJob(job) || agentLevelOf(world, node) >= vmBackupLevel) return null;
+  if (!isVmBackupJob(job) || agentSupports(world, node, "vmBackups")) return null;
   return `backups of whole machines need an agent of 0.7.0, and that of ${node} is older`;
 }
 

@@ -44,7 +44,7 @@ export const usesRepository = ({ kind }: JobTask): boolean =>
 export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty"].includes(kind);
 
 /** Whether only members and agents of feature level 7 know the task. */
-export const isOfLevel7 = (task: JobTask): boolean =>
+export const needsBackupTools = (task: JobTask): boolean =>
   ["empty", "read", "drill"].includes(task.kind) || isPartial(task) || ("from" in task && isAllDisks(task.from));
 /** Whether it backs up, verifies, tries or restores a whole machine. Level 7. */
 export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>

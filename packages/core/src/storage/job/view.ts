@@ -1,10 +1,10 @@
 import { agents } from "../../cluster/agent/state.ts";
+import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ReportVolumeJob } from "./commands.ts";
-import { VolumeJobOrdered } from "./events.ts";
-import { isOfLevel7, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
+import { needsBackupTools, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
 import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
@@ -24,9 +24,10 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
   needs: ({ vm, task, order, set }) => {
-    if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return 7;
-    if (isOfLevel7(task) || isVmBackupJob({ task, ...(vm && { vm }) }) || order?.exclude !== undefined) return 7;
-    return vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6;
+    if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return levelFor("backupSets");
+    if (needsBackupTools(task) || isVmBackupJob({ task, ...(vm && { vm }) }) || order?.exclude !== undefined)
+      return levelFor("backupTools");
+    return vm === undefined && task.kind !== "clone" ? levelFor("volumeBackups") : levelFor("vmSnapshots");
   },
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm, set }, level, world): JobOrder | undefined =>
     order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
@@ -41,9 +42,9 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           ...(vm && { vm }),
           // The steps of a restore concern only the leader.
           ...(set !== undefined && task.kind === "backup" && { set }),
-          ...(level >= 6 && dueAt !== null && { scheduled: true }),
-          ...(level >= 7 && task.kind === "verify" && lastBackupOf(world, volume)),
-          ...(level >= 7 && usesRepository(task) && fullNameField(world, volume)),
+          ...(levelSupports(level, "scheduledVolumeJobs") && dueAt !== null && { scheduled: true }),
+          ...(levelSupports(level, "backupTools") && task.kind === "verify" && lastBackupOf(world, volume)),
+          ...(levelSupports(level, "scopedNames") && usesRepository(task) && fullNameField(world, volume)),
         },
   receipt: ReportVolumeJob.type,
 };

@@ -4,11 +4,12 @@
  * asked alone.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
@@ -26,7 +27,7 @@ import { findJobsInTheWay } from "../backup/decide.ts";
 import { findDrillVolume, requestDrill } from "../backup/drills.ts";
 import { chosenNodeRefusal, quotaRefusal, queueRefusal, taskRefusal } from "../backup/request-refusals.ts";
 import { jobId } from "../backup/review.ts";
-import { hasData, listMachineDisks, machineTaskOf, vmBackupLevel, type MachineDisk } from "../backup/vm-backups.ts";
+import { hasData, listMachineDisks, machineTaskOf, type MachineDisk } from "../backup/vm-backups.ts";
 import { VolumeJobCancelOrdered, VolumeJobRequested } from "../job/events.ts";
 import { allDisksOf } from "../job/limits.ts";
 import { withoutFirstImages } from "../job/machine-files.ts";
@@ -53,8 +54,8 @@ export const vmBackupRules = [
 ];
 
 function callerRefusal(world: World, context: DecideContext): Rejection | null {
-  if (featureLevelOf(world) >= vmBackupLevel) return actorRefusal(world, context);
-  return reject("feature_level", "backups of whole machines need feature level 7", "see: aether cluster upgrade --help");
+  if (supports(world, "vmBackups")) return actorRefusal(world, context);
+  return refuseFeature("vmBackups");
 }
 
 export const noMachine = (name: string): Rejection =>

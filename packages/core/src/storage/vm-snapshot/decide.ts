@@ -12,10 +12,11 @@
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { asRunning, type Workload } from "../../workloads/scheduler/instances.ts";
@@ -51,9 +52,6 @@ interface Subject {
 
 /** Of one workload. Snapshots that their disks have lost count too, until they are removed. */
 const snapshotsMax = 1_000;
-const requiredLevel = 6;
-/** Of templates and linked clones. An older agent ignores both, and makes full copies. */
-const linkingLevel = 7;
 
 export const vmSnapshotRules = [
   TakeVmSnapshot.decidedBy(withMachine(takeSnapshot)),
@@ -70,8 +68,7 @@ function withMachine<C extends Command>(rule: (subject: Subject, command: C) => 
     // Another tenant's workload gets the same answer as a workload that does not exist.
     const workload = visibleWorkload(world, context.actor, workloadName);
     if (workload === undefined) return noWorkload(workloadName);
-    if (featureLevelOf(world) < requiredLevel)
-      return reject("feature_level", "snapshots of machines need feature level 6", "see: aether cluster upgrade --help");
+    if (!supports(world, "vmSnapshots")) return refuseFeature("vmSnapshots");
     const revokedRefusal = actorRefusal(world, context);
     if (revokedRefusal !== null) return revokedRefusal;
 
@@ -99,8 +96,7 @@ function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSn
 
 function takeSnapshot(subject: Subject, { id, isTemplate }: typeof TakeVmSnapshot.Type): Decision {
   const { world, workload, instance, slot, snapshotName } = subject;
-  if (isTemplate === true && featureLevelOf(world) < linkingLevel)
-    return reject("feature_level", `templates need feature level ${linkingLevel}`, "see: aether cluster upgrade --help");
+  if (isTemplate === true && !supports(world, "vmTemplates")) return refuseFeature("vmTemplates");
   if (world.get(vmSnapshots, id) !== undefined)
     return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
 
@@ -232,7 +228,8 @@ function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof Cl
 
   const workloadEvents = [...declaration.events];
   if (stopped === true) workloadEvents.push(WorkloadStopped.of(cloneName, {}));
-  const isLinked = full !== true && featureLevelOf(world) >= linkingLevel;
+  // An older agent ignores the link, and makes a full copy.
+  const isLinked = full !== true && supports(world, "vmTemplates");
   const clone = {
     workload: cloneName,
     disks: ownVolumes(cloneName, "0", spec.template),
@@ -291,7 +288,7 @@ function requestJob(
 function oldAgentRefusal(world: World, disk: string): Rejection | null {
   const node = world.get(volumes, disk)?.row.node ?? "";
   const level = world.get(agents, node)?.row.report?.state.level;
-  if (level === undefined || level >= requiredLevel) return null;
+  if (level === undefined || levelSupports(level, "vmSnapshots")) return null;
   return reject(
     "feature_level",
     `snapshots of machines need release 0.6.0, and the agent of ${node} is older`,

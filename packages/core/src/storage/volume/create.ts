@@ -11,9 +11,10 @@
  * 4. What a new volume needs: its node, its snapshot, and room within the limits.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
@@ -81,8 +82,7 @@ const isTiedToNode = ({ isBlank, source }: OriginSnapshot): boolean => !isBlank 
 // Step 1.
 
 function requestRefusal(world: World, actor: Identity, request: VolumeRequest): Rejection | null {
-  if (featureLevelOf(world) < VolumeCreated.level)
-    return reject("feature_level", "standalone volumes need feature level 6", "see: aether cluster upgrade --help");
+  if (!supports(world, "standaloneVolumes")) return refuseFeature("standaloneVolumes");
   // The site's operators may act for any tenant, and a tenant's people only for their own.
   if (!sees(actor, request.tenant))
     return reject("forbidden", `${actor.name} may not act for tenant ${request.tenant}`, "leave the tenant out");

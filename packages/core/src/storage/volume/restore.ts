@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { NodeName } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
@@ -67,10 +68,10 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   }),
   level: (wanted) => {
     const { driver, requestedNode, formerly, keptFor } = wanted as typeof Desired.Type;
-    if (keptFor !== undefined) return VolumeKeptFor.level;
-    if (formerly !== undefined || driver === "drbd") return VolumeRebound.level;
-    if (requestedNode !== undefined) return VolumeCreated.level;
-    return driver === "qcow2" ? VolumeLocated.level : VolumeBound.level;
+    if (keptFor !== undefined) return levelFor("dataProtection");
+    if (formerly !== undefined || driver === "drbd") return levelFor("volumeMigration");
+    if (requestedNode !== undefined) return levelFor("standaloneVolumes");
+    return driver === "qcow2" ? levelFor("volumeSettings") : levelFor("volumes");
   },
   restore: (id, now, wanted) => {
     if (now !== undefined) return restoreNames(id, now, wanted) ?? "a restore never deletes or moves a volume";

@@ -1,3 +1,4 @@
+import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportVolume } from "./commands.ts";
 import type { Holders, VolumeOrder } from "./order.ts";
@@ -25,12 +26,12 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
-      ...(level >= 7 && { processPaths: row.processPaths ?? null }),
-      ...(level >= 7 && row.shortName !== undefined && { hasSeveralUsers: true }),
+      ...(levelSupports(level, "volumePaths") && { processPaths: row.processPaths ?? null }),
+      ...(levelSupports(level, "applicationVolumes") && row.shortName !== undefined && { hasSeveralUsers: true }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),
-      ...(hasHolders && { holders: { ...holdersOf(row), ...(level >= 4 && { reclaims: true }) } }),
+      ...(hasHolders && { holders: { ...holdersOf(row), ...(levelSupports(level, "volumeSettings") && { reclaims: true }) } }),
     };
   },
   receipt: ReportVolume.type,

@@ -6,8 +6,6 @@ import type { Load, Offer } from "./protocol.ts";
 
 /** Recorded with an auction in which load has counted. The question `bid` keeps its version, so that older agents can answer it. */
 export const loadFormula = 2;
-/** Members below this feature level cannot read a bid with its load. */
-export const loadFeatureLevel = 7;
 /** The highest load that a node reports: ten runnable tasks for each core. */
 export const loadPercentMax = 1_000;
 

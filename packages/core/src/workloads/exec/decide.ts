@@ -1,5 +1,5 @@
 /** Records when a shell, command or copy in an instance begins and ends. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { CloseAccess, OpenAccess } from "./commands.ts";
 import { AccessClosed, AccessOpened } from "./events.ts";
@@ -9,7 +9,6 @@ import { accesses } from "./state.ts";
 
 const commandLimit = { max: 64, what: "shells, commands and copies" };
 const forwardLimit = { max: forwardsMax, what: "forwarded connections" };
-const lateFeatureLevel = 6;
 
 export const accessRules = [
   OpenAccess.decidedBy((world, { id, by, kind, target, node, placement, address, member, session, openedAt }) => {
@@ -21,7 +20,7 @@ export const accessRules = [
     const { max, what } = isForward ? forwardLimit : commandLimit;
     if (open.filter((other) => (other.isForward === true) === isForward).length >= max)
       return reject("too_many", `${max} ${what} are open in ${id}`, `see whose they are: aether cluster history access/${id}`);
-    const late = openedAt !== undefined && (theCluster(world)?.row.featureLevel ?? 0) >= lateFeatureLevel ? { openedAt } : {};
+    const late = openedAt !== undefined && supports(world, "lateSessionRecords") ? { openedAt } : {};
     return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };
   }),
   CloseAccess.decidedBy((world, { id, code, session }) => {

@@ -1,23 +1,18 @@
 /** Who may forward a connection to which port of an instance. */
-import { agents } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
 import { execRefusal } from "../tenant/policy.ts";
 
-export const forwardFeatureLevel = 7;
-
 /** An older member could not read the record of the access. */
 export function forwardLevelRefusal(world: World): Rejection | null {
-  if ((theCluster(world)?.row.featureLevel ?? 0) >= forwardFeatureLevel) return null;
-  return reject(
-    "feature_level",
-    `aether forward needs feature level ${forwardFeatureLevel}`,
-    "see: aether cluster upgrade --help",
-  );
+  if (supports(world, "forwarding")) return null;
+  return refuseFeature("forwarding");
 }
 
 /** `port` is a name. The caller must be one who sees the placement. */
@@ -36,7 +31,7 @@ export function forwardRefusal(
   if (refusal !== null) return refusal;
   if (!template.ports.some(({ name, protocol }) => name === port && protocol !== "udp"))
     return reject("not_found", `the instance declares no TCP port ${port}`, hint);
-  if ((world.get(agents, node)?.row.report?.state.level ?? forwardFeatureLevel) < forwardFeatureLevel)
+  if (isKnownToLack(world.get(agents, node)?.row, "forwarding"))
     return reject("feature_level", `aether forward needs release 0.7.0, and the agent of ${node} is older`, "upgrade that agent");
   return null;
 }

@@ -1,6 +1,5 @@
 /** What a name means in a search of logs: a service with all its releases, a workload, or else an application. */
-import { agentLevelOf, agents } from "../../cluster/agent/state.ts";
-import { logsFeatureLevel } from "../../config/log-settings.ts";
+import { agents, agentSupports, isKnownToLack } from "../../cluster/agent/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
@@ -50,7 +49,7 @@ export function listNodesToAsk(world: World, target: LogTarget): readonly string
   const known = new Set(target.placements.map(({ row }) => row.node));
   return world
     .by(agents, "contact", "reachable")
-    .filter(({ id, row }) => !known.has(id) && !row.observeOnly && agentLevelOf(world, id) >= logsFeatureLevel)
+    .filter(({ id, row }) => !known.has(id) && !row.observeOnly && agentSupports(world, id, "logSearch"))
     .map(({ id }) => id);
 }
 
@@ -72,8 +71,7 @@ export function showLogSources(target: LogTarget, furtherNodes: readonly string[
 
 export function toSearchOrder(world: World, caller: Caller, name: string, request: LogSearchRequest): StreamOrder | Rejection {
   const { node } = request;
-  const level = agentLevelOf(world, node);
-  if (level > 0 && level < logsFeatureLevel)
+  if (isKnownToLack(world.get(agents, node)?.row, "logSearch"))
     return reject("feature_level", `the agent of node ${node} is older than 0.7.0, and cannot search`, "aether cluster upgrade");
   const target = findLogTarget(world, caller, name, request.isApplication === true);
   const onNode = target.placements.filter(({ row }) => row.node === node).map(({ id }) => id);

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { hostAccessOf } from "../../identity/admin/host-access.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { chooseStopSignal, fitSignalToLevel } from "../spec/image-signal.ts";
-import { level6Keys } from "../spec/level6.ts";
+import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
@@ -37,7 +37,7 @@ it.each([
   ["a variable with . or - in its name", 'environment = { "discovery.type" = "single-node" }'],
 ])("older members and agents refuse %s by name", (key, text) => {
   const { spec } = read(image + text);
-  expect(level6Keys(spec)).toEqual([key]);
+  expect(keysOfLevel(6, spec)).toEqual([key]);
   expect(requiredCapabilities(spec.template, undefined)).toContain(`level-6:${key}`);
 });
 

@@ -2,6 +2,7 @@
  * What a machine's file leaves to the cluster that it is run in: the driver of its disks, the grace of a singleton, and images whose files
  * are gone. The file alone still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
  */
+import { levelSupports } from "../../kernel/features.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { artifactsOfInstances } from "../spec/artifacts.ts";
 import { firmwarePath } from "../spec/firmware.ts";
@@ -38,10 +39,15 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
   });
   const knownImages = Object.fromEntries(known);
   const spec = toSpec(file, knownImages);
-  const needed = artifactsOfInstances(workload.name, spec, spec.template, (id) => featureLevel >= 7 && usedVolumes.includes(id));
+  const needed = artifactsOfInstances(
+    workload.name,
+    spec,
+    spec.template,
+    (id) => levelSupports(featureLevel, "releasedImages") && usedVolumes.includes(id),
+  );
   const unneededImages = known.flatMap(([, { digest }]) => (needed.some((each) => each.digest === digest) ? [] : digest));
   const fitted = { ...workload, file, knownImages, unneededImages };
-  if (featureLevel < 7 || !hasShortMachineGrace(file)) return fitted;
+  if (!levelSupports(featureLevel, "vmDefaults") || !hasShortMachineGrace(file)) return fitted;
   return { ...fitted, warnings: [...(workload.warnings ?? []), shortGraceWarning] };
 }
 
@@ -51,7 +57,12 @@ export const withMachineDefaults = (file: WorkloadFile, facts: ClusterFacts, mou
 
 /** A machine that has the short grace keeps it, so that its unchanged file changes nothing. */
 function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {
-  if (featureLevel < 7 || !hasShortMachineGrace(file) || existing?.template.stop.graceMs === leasedStopGraceMs) return file;
+  if (
+    !levelSupports(featureLevel, "vmDefaults") ||
+    !hasShortMachineGrace(file) ||
+    existing?.template.stop.graceMs === leasedStopGraceMs
+  )
+    return file;
   return { ...file, stop: { ...file.stop, grace: machineStopGraceMs } };
 }
 
@@ -61,7 +72,7 @@ function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterF
  * `mounted`.
  */
 function withDiskDrivers(file: WorkloadFile, { featureLevel, existing }: ClusterFacts, mounted: readonly string[]): WorkloadFile {
-  if (featureLevel < 7 || !hasMachineDisks(file)) return file;
+  if (!levelSupports(featureLevel, "vmDefaults") || !hasMachineDisks(file)) return file;
   const present = existing?.template.volumes.filter(({ path, ofApplication }) => path !== firmwarePath && !ofApplication) ?? [];
   const volumes = (file.volumes ?? []).map((entry) => {
     if ((entry.driver ?? entry.from ?? entry.volume) !== undefined || mounted.includes(entry.name ?? "")) return entry;

@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { replaceReferences } from "../../config/references.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
-import { level6Keys } from "../spec/level6.ts";
+import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import { specOf } from "../spec/testing/specs.ts";
@@ -213,7 +213,7 @@ describe("a machine's devices", () => {
     const spec = read(
       `cdrom = "./a.iso"\nsecure_boot = true\ntpm = true\ntpm_key = "\${secrets:tpm}"\ndisk_bus = "sata"\nnic_model = "e1000e"\n${disk}image = "./b"`,
     );
-    expect(level6Keys(spec).join(", ")).toBe(
+    expect(keysOfLevel(6, spec).join(", ")).toBe(
       "firmware, secure_boot, tpm, cdrom, disk_bus, nic_model, display, a volume without a path",
     );
     expect(artifactsOf(spec.template).map(({ name }) => name)).toEqual(["cdrom", "volumes.0.image"]);

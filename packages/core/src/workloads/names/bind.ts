@@ -42,9 +42,6 @@ export interface Scope {
   };
 }
 
-/** The feature level at which names are bound. Below it every name is an id. */
-export const scopesFeatureLevel = 7;
-
 /** `subject` begins a refusal, such as "service web". A spec that is bound already is bound again from what its file wrote. */
 export function bindSpec(world: World, scope: Scope, subject: string, spec: WorkloadSpec): WorkloadSpec | Rejection {
   const written = asWritten(spec.template);

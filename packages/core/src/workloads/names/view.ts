@@ -1,17 +1,17 @@
 /** What agents learn of names, so that a resolver can answer by the application that asks (docs/internals/delivery/names.md). */
 import { services, type ServiceRow } from "../../delivery/application/state.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
-import { scopesFeatureLevel } from "./bind.ts";
 import { scopedNameOf } from "./names.ts";
 import type { NameInView } from "./view-key.ts";
 import { withoutApplication } from "./words.ts";
 
 /** A row does not know its id, so an absent `shortName` stays absent. */
 export function renderServiceName(row: ServiceRow, level: number): NameInView | undefined {
-  if (level < scopesFeatureLevel) return undefined;
+  if (!levelSupports(level, "scopedNames")) return undefined;
   const { application, shortName, formerNames, tenant, stable, removing, copyOf } = row;
   const bindings = stable?.spec.template.bindings ?? [];
   const bound = bindings.filter(({ key, written }) => key === "uses" && !written.includes("/"));
@@ -28,7 +28,7 @@ export function renderServiceName(row: ServiceRow, level: number): NameInView | 
 
 /** A job has no name in DNS. It is listed for the sake of its application. */
 export function renderJobName({ spec, wanted }: WorkloadRow, level: number): NameInView | undefined {
-  if (level < scopesFeatureLevel || spec.application === undefined || isRemoved(wanted)) return undefined;
+  if (!levelSupports(level, "scopedNames") || spec.application === undefined || isRemoved(wanted)) return undefined;
   return { application: spec.application, tenant: spec.tenant ?? null };
 }
 

@@ -3,8 +3,9 @@
  * members cannot disagree on it, whatever changes while they are apart.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { effectiveFenceLevels, isVerified, verifiesDevices } from "../../fencing/levels/state.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
@@ -14,13 +15,13 @@ import { placements, type PlacementRow } from "./state.ts";
 /** For a new placement on a node. Undefined when it is no singleton, stays, or stops as it did before feature level 6. */
 export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (node: string) => WhenCutOff | undefined {
   const { type, template } = workload.row.spec;
-  if (!isSingleton(workload.row.spec) || template.stay === true || featureLevelOf(world) < 6) return () => undefined;
+  if (!isSingleton(workload.row.spec) || template.stay === true || !supports(world, "cutOffPolicy")) return () => undefined;
   const stop = predatesChoice(world, workload) ? undefined : "stop";
   return (node) => {
     if (template.whenCutOff !== undefined) return template.whenCutOff;
     const agent = world.get(agents, node)?.row;
     // An older agent stops every singleton.
-    if (agent === undefined || (agent.report?.state.level ?? 0) < 6) return stop;
+    if (agent === undefined || !levelSupports(agent.report?.state.level, "cutOffPolicy")) return stop;
     if (type === "daemon" || isTiedToNode(template)) return "run";
     const { whenCutOff = "auto" } = poolRules(world, poolOf(world, agent.profile));
     if (whenCutOff !== "auto") return whenCutOff === "run" ? "run" : stop;

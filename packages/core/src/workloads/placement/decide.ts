@@ -1,7 +1,7 @@
 /** The rules for an agent's receipt about a placement, and for an operator's request to move one. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { logSectionIn } from "../../config/log-settings.ts";
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
@@ -24,7 +24,7 @@ import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
   (world, { id, stamp, state: { paths = [], lastLines = [], ...reported } }, { actor }) => {
-    const state = featureLevelOf(world) < 7 ? withoutLevel7Facts(reported) : reported;
+    const state = supports(world, "vmPowerReports") ? reported : withoutPowerFacts(reported);
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -54,7 +54,7 @@ export const placementRules = [
 ];
 
 /** An agent reports these facts of a machine at any level. A member of 0.6.0 would drop them, and its rows would then differ. */
-function withoutLevel7Facts({ powerCuts: _powerCuts, isPaused: _isPaused, ...state }: PlacementReport): PlacementReport {
+function withoutPowerFacts({ powerCuts: _powerCuts, isPaused: _isPaused, ...state }: PlacementReport): PlacementReport {
   if (state.machine === undefined) return state;
   const { addressBits: _addressBits, ...machine } = state.machine;
   return { ...state, machine };
@@ -106,7 +106,7 @@ const isOnlyUnrefusedUser = (world: World, volume: string): boolean =>
 
 /** The first paths that are reported for a volume hold for its whole life. A node speaks only for the volumes that its placement writes to. */
 function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths[]): readonly DomainEvent[] {
-  if (paths.length === 0 || featureLevelOf(world) < VolumePathsRecorded.level) return [];
+  if (paths.length === 0 || !supports(world, "volumePaths")) return [];
   const written = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isReader(entry));
   return volumesOf(world, row.workload, row.slot, written).flatMap(({ id, row: { processPaths } }) => {
     const reported = paths.find(({ volume }) => volume === id);
@@ -117,7 +117,7 @@ function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths
 
 /** A crash loop that prints the same each time writes its lines once. */
 function linesEvents(world: World, id: string, row: PlacementRow, lines: readonly string[]): readonly DomainEvent[] {
-  if (lines.length === 0 || featureLevelOf(world) < PlacementLinesKept.level) return [];
+  if (lines.length === 0 || !supports(world, "lastLines")) return [];
   if (logSectionIn(theCluster(world)?.row.configuration).last_lines === false) return [];
   if (isSameJson(lines, row.lastLines?.lines ?? [])) return [];
   const hasRoom = row.lastLines !== undefined || world.countBy(placements, "lastLines", runKey(row)) < lastLinesLimits.instances;

@@ -2,6 +2,7 @@
  * The standalone volumes that are attached to machines (docs/internals/storage/attachments.md). To rules and agents each looks like one
  * more plain disk of the template, so that it is reserved, claimed, fenced and migrated like the others.
  */
+import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
@@ -48,7 +49,7 @@ export function whyNoDisks({ type, template }: Pick<WorkloadSpec, "type" | "temp
 
 /** What a node must provide, besides the data of a volume that has been used. An older agent says that it does not know the first. */
 export const attachmentNeeds = (storage: Storage): readonly string[] => [
-  "level-6:volume create",
+  featureNeed("standaloneVolumes", "volume create"),
   `driver:${storageKey(storage)}`,
 ];
 

@@ -1,5 +1,6 @@
 /** A placement: one assignment of an instance to a node. Until it has ended it holds its reservation. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Nic } from "../network/nic.ts";
@@ -228,7 +229,7 @@ function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Typ
   const { type: _type, v: _v, id: _id, ...disk } = event;
   const disks = [...disksWithout(row, disk.volume), { ...disk, index }];
   // Attached disks need an agent of level 6. The template may need a newer one.
-  const level = Math.max(row.level ?? 0, 6);
+  const level = Math.max(row.level ?? 0, levelFor("standaloneVolumes"));
   return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
 }
 

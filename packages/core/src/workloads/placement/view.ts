@@ -1,8 +1,8 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { scopesFeatureLevel } from "../names/bind.ts";
 import { scopeOfWorkload } from "../names/view.ts";
 import { isolationNeeds } from "./isolation.ts";
 import { originOf } from "./origin.ts";
@@ -15,7 +15,7 @@ import { placementsInView } from "./view-key.ts";
 export const placementView: NounView<PlacementRow, PlacementView> = {
   key: placementsInView,
   to: { index: "view" },
-  needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : 4)),
+  needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : levelFor("secrets"))),
   render: (row, level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
     return renderAssignment(world, row, level) ?? { wanted: "ended" };
@@ -35,7 +35,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
   const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
   const unplugs = leaving.map(({ volume, index, unplug }) => ({ volume, index, force: unplug === "force" }));
   const wanted = row.stop === null ? "running" : "stopped";
-  const scope = level < scopesFeatureLevel ? undefined : scopeOfWorkload(world, workload);
+  const scope = levelSupports(level, "scopedNames") ? scopeOfWorkload(world, workload) : undefined;
   const origin = scope === undefined ? undefined : originOf(world, scope, workload, template);
   return {
     wanted,

@@ -2,8 +2,9 @@
  * The noun `roster` (docs/internals/workloads/peers.md). The scheduler keeps it. No backup holds it: a lost roster is made again from the
  * volumes.
  */
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
-import { rosterEvents, RosterSet } from "./events.ts";
+import { rosterEvents } from "./events.ts";
 import { evolveRoster, rosters } from "./state.ts";
 import { rostersInView } from "./view-key.ts";
 
@@ -12,5 +13,10 @@ export const roster = defineNoun({
   events: rosterEvents,
   commands: [],
   evolve: evolveRoster,
-  view: { key: rostersInView, to: "all", broadcast: true, render: (row, level) => (level >= RosterSet.level ? row : undefined) },
+  view: {
+    key: rostersInView,
+    to: "all",
+    broadcast: true,
+    render: (row, level) => (levelSupports(level, "peers") ? row : undefined),
+  },
 });

@@ -1,6 +1,7 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
+import { supports } from "../../cluster/cluster/state.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { Reservation } from "../bid/protocol.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -124,8 +125,7 @@ export class Awards {
     const generation = currentGeneration(world)?.generation ?? 1;
     // From feature level 6 on, a job that runs once for each due time or release is a singleton too. An older member would not tell the node
     // that such a job needs its lease.
-    const clusterLevel = theCluster(world)?.row.featureLevel ?? 1;
-    const singleton = clusterLevel < 6 ? template.singleton : isSingleton(spec);
+    const singleton = supports(world, "singletonJobs") ? isSingleton(spec) : template.singleton;
     const isExclusiveBySpec = singleton || isExclusive(spec);
     const whenCutOff = this.#chooseWhenCutOff(node);
     const agentLevel = this.#agentLevel;
@@ -146,14 +146,14 @@ export class Awards {
       ...(singleton && { singleton }),
       ...(whenCutOff !== undefined && { whenCutOff }),
       ...(template.stay === true && { stay: true }),
-      ...(agentLevel > 3 && { level: agentLevel }),
+      ...(agentLevel > levelFor("workloads") && { level: agentLevel }),
       ...(refusals > 0 && { refusals }),
       ...(dueAt !== null && { dueAt }),
       ...(tenant !== undefined && { tenant }),
       ...(vlan !== null && { vlan }),
       ...nicOffer?.fields,
       // Attached disks make any placement exclusive, and need an agent of level 6. The template may need a newer one.
-      ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, 6) }),
+      ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, levelFor("standaloneVolumes")) }),
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
       ...(rebound.length > 0 && { rebound }),
     });

@@ -1,10 +1,10 @@
 /** The nodes that were asked in one batch: each one's answer, checked, beside what the rows say of it now. */
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { Bid, Tally } from "../auction/events.ts";
 import { stillChecking, type Reason } from "../auction/reasons.ts";
 import { isBidAnswer } from "../bid/answer.ts";
-import { buildLoadTerm, findBusyRange, loadFeatureLevel, scoreWithLoad, type BusyRange } from "../bid/load.ts";
+import { buildLoadTerm, findBusyRange, scoreWithLoad, type BusyRange } from "../bid/load.ts";
 import { uncheckedLack, type BidAnswer } from "../bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasTrial } from "../spec/needs.ts";
@@ -44,7 +44,7 @@ export class Bidders {
   readonly #countsLoad: boolean;
 
   constructor(world: World, ledger: Ledger, answers: Readonly<Record<string, unknown>>) {
-    this.#countsLoad = featureLevelOf(world) >= loadFeatureLevel;
+    this.#countsLoad = supports(world, "loadBids");
     for (const [name, answer] of Object.entries(answers)) this.#heard.set(name, parseBidder(world, ledger, name, answer));
   }
 

@@ -2,8 +2,8 @@
  * The two ways in which a machine runs on although its workload has a new revision (docs/internals/workloads/virtual-machines.md#changes):
  * its node makes the change while the guest runs, or a person has deferred the change to the next restart.
  */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
@@ -27,7 +27,7 @@ export function takesWhileRunning(world: World, workload: Workload, placement: P
   const running = templateAt(workload.row, revision);
   if (running === undefined || !isLiveChange(running, wanted)) return false;
   const isOnDrbd = volumesOfPlacement(world, placement.row).some(({ row }) => row.driver === "drbd");
-  return !isOnDrbd && featureLevelOf(world) >= 7 && agentLevelOf(world, node) >= 7;
+  return !isOnDrbd && supports(world, "vmLiveChanges") && agentSupports(world, node, "vmLiveChanges");
 }
 
 export const growsDisks = (world: World, { id, row }: Workload, slot: string): boolean =>

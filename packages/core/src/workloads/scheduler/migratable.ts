@@ -1,10 +1,11 @@
 /** Which instances can migrate live, and which of them a drain moves that way (docs/guides/workloads/migration.md). */
 import { hash } from "node:crypto";
 import { staleRouterTo } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agentLevelOf, agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -20,8 +21,8 @@ import { PlacementMigrationFailed } from "../placement/events.ts";
 import { machineNeeds, unrecorded } from "../placement/machine-record.ts";
 import { isActive, type Placement, type PlacementRow } from "../placement/state.ts";
 import { needsIn } from "../secret/needs.ts";
-import { needsLevel6Agent } from "../spec/level6-template.ts";
 import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
+import { listAgentUses } from "../spec/feature-uses.ts";
 import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../spec/storage.ts";
 import type { Template } from "../spec/spec.ts";
 import { tenants } from "../tenant/state.ts";
@@ -65,12 +66,12 @@ export function whyImmovable(world: World, { row }: Placement): string | null {
   if (template?.vm?.engine !== "qemu") return "only machines under QEMU migrate";
   if (row.workloadType !== "service") return `it is a ${row.workloadType}, and only services migrate`;
   if (row.stay === true) return "it has stay = true";
-  if (featureLevelOf(world) < 6) return "the cluster is below feature level 6";
+  if (!supports(world, "liveMigration")) return "the cluster is below feature level 6";
   if (placementPresence(world, row) !== "present") return `its node ${row.node} is lost`;
   if (isActive(row) && row.arrival !== undefined && row.report === null) return unrecorded.why;
   if (!isActive(row) || row.report?.state.phase !== "running") return "it is not running";
   if (row.report.state.run !== row.run || row.run !== owner?.run) return "it is about to be restarted or updated";
-  if (agentLevelOf(world, row.node) < 6) return `the agent of ${row.node} is older than 0.6.0`;
+  if (!agentSupports(world, row.node, "liveMigration")) return `the agent of ${row.node} is older than 0.6.0`;
   const { machine } = row.report.state;
   if (machine === undefined) return unrecorded.why;
   if (machine.blockers.length > 0) return machine.blockers.slice(0, 2).join("; ");
@@ -125,7 +126,7 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   const candidate = findCandidate(world, node);
   const reason = candidate === undefined ? "duty" : ineligibilityForNew(candidate, workload.row.spec.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
-  if (agentLevelOf(world, node) < 6) return `the agent of ${node} is older than 0.6.0`;
+  if (!agentSupports(world, node, "liveMigration")) return `the agent of ${node} is older than 0.6.0`;
   const copied = volumesOfPlacement(world, source.row).filter(({ row }) => !migratesInPlace(row.driver));
   const [snapshotFault] = copied.flatMap(({ id }) => whySnapshotsStay(world, id, node) ?? []);
   if (snapshotFault !== undefined) return snapshotFault;
@@ -188,10 +189,17 @@ export function holdsUpDrain(world: World, { row: { spec, created } }: Workload,
   if (onDrain !== undefined) return onDrain === "migrate";
   if (type !== "service" || service !== undefined || template.vm?.engine !== "qemu" || template.stay === true) return false;
   if (tenant !== undefined && world.get(tenants, tenant)?.row.policy?.stay !== true) return false;
-  if (needsLevel6Agent(withDisks(world, template, row.disks)) || hasKeptCopy(world, row)) return true;
+  const uses = listAgentUses(withDisks(world, template, row.disks));
+  const hasKeyOfSameRelease = uses.some(({ feature }) => levelFor(feature) === levelFor("liveMigration"));
+  if (hasKeyOfSameRelease || hasKeptCopy(world, row)) return true;
   if (volumesOfPlacement(world, row).some(({ id }) => world.countBy(vmSnapshots, "volume", id) > 0)) return true;
   const { featureLevel = 1, level6Index = 0 } = theCluster(world)?.row ?? {};
-  return hasScratchRoot(template) && featureLevel >= 6 && created > level6Index && template.mounts.length === 0;
+  return (
+    hasScratchRoot(template) &&
+    levelSupports(featureLevel, "liveMigration") &&
+    created > level6Index &&
+    template.mounts.length === 0
+  );
 }
 
 /** Whether a node keeps a former copy of one of its volumes, and so cannot take it. */
@@ -243,7 +251,7 @@ export function planDeparture(
 /** Records why a running machine leaves its node by a stop. The reason could not be computed any more once it has stopped. */
 export function explainColdMove(world: World, { row: { spec } }: Workload, placement: Placement): readonly DomainEvent[] {
   const { id, row } = placement;
-  if (spec.template.vm === undefined || spec.onDrain === "stop" || featureLevelOf(world) < 6) return [];
+  if (spec.template.vm === undefined || spec.onDrain === "stop" || !supports(world, "liveMigration")) return [];
   const hasGuest = row.report === null ? row.arrival !== undefined : row.report.state.phase === "running";
   const why = hasGuest ? whyImmovable(world, placement) : null;
   const fault = currentFault(world, row);

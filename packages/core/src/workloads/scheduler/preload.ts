@@ -2,8 +2,8 @@
  * An instance that stays has only its node, often behind a poor link. So before an update stops it, the node loads the files of the new
  * revision, and a download that fails stops nothing. This serves clusters and agents of level 6; from level 7 on succession.ts does it.
  */
-import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementPreloadOrdered } from "../placement/events.ts";
@@ -23,9 +23,9 @@ export function awaitPreload(
   const report = row.report?.state;
   // One that has never started has nothing to lose, and may be stuck in a download of its own.
   if (spec.template.stay !== true || report === undefined || report.phase === "starting") return null;
-  const level = Math.min(featureLevelOf(world), world.get(agents, row.node)?.row.report?.state.level ?? 0);
+  const canPreload = supports(world, "preloads") && agentSupports(world, row.node, "preloads");
   const running = templateAt(workload, row.revision);
-  if (level < PlacementPreloadOrdered.level || running === undefined) return null;
+  if (!canPreload || running === undefined) return null;
   // A machine's image is only an artifact. A container's must also go into the engine's store.
   const image = spec.template.kind === "container" ? spec.template.image : undefined;
   const artifacts = artifactsOf(spec.template).map(({ digest }) => digest);

@@ -2,8 +2,8 @@
  * Make before break: an instance that stops for an update or a move first gets a successor, a node that holds room for it and has loaded
  * what it needs to start (docs/internals/workloads/successors.md).
  */
-import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { auctions } from "../auction/state.ts";
@@ -12,7 +12,6 @@ import { artifactsOf } from "../spec/artifacts.ts";
 import { listTriedNeeds } from "../spec/needs.ts";
 import { referencesOf, referenceText } from "../spec/secrets.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import { SuccessorChosen } from "../successor/events.ts";
 import { successorId, successors, type Successor, type SuccessorRow } from "../successor/state.ts";
 import { templateAt } from "../workload/state.ts";
 import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
@@ -39,7 +38,7 @@ const lateNodeMs = 120_000;
 /** Whether the placement waits for a successor before it stops. One that has never started has nothing to lose, and nor has a job. */
 export function needsSuccessor(world: World, spec: WorkloadSpec, { row }: Placement): boolean {
   const hasStarted = row.report !== null && row.report.state.phase !== "starting";
-  return hasStarted && spec.type !== "job" && featureLevelOf(world) >= SuccessorChosen.level;
+  return hasStarted && spec.type !== "job" && supports(world, "successors");
 }
 
 /** The instance's successor, if it was chosen for the instance's latest placement and the present spec, and its node still takes work. */
@@ -91,8 +90,7 @@ export function isReplacedStillStopping(world: World, { placements }: Instance, 
 }
 
 /** Whether the node's agent can load a successor's inputs. An older one is not waited for. */
-export const canLoadInputs = (world: World, node: string): boolean =>
-  (world.get(agents, node)?.row.report?.state.level ?? 0) >= SuccessorChosen.level;
+export const canLoadInputs = (world: World, node: string): boolean => agentSupports(world, node, "successors");
 
 export const hasInputs = (world: World, { node, inputs, report }: SuccessorRow): boolean =>
   inputs === undefined || report?.fault === null || !canLoadInputs(world, node);
@@ -112,7 +110,7 @@ export function listInputs({ template, tenant }: WorkloadSpec): SuccessorRow["in
 export function isChangeTakenBack(world: World, workload: Workload, placement: Placement): boolean {
   const { spec, revision } = workload.row;
   if (spec.type === "job" || revision - placement.row.revision < 2) return false;
-  if (featureLevelOf(world) < SuccessorChosen.level || countOwedRestarts(workload, placement) !== 0) return false;
+  if (!supports(world, "successors") || countOwedRestarts(workload, placement) !== 0) return false;
   return isSameJson(templateAt(workload.row, placement.row.revision) ?? null, spec.template);
 }
 

@@ -1,15 +1,14 @@
 /** Whether a volume's snapshots go along when it migrates, live or stopped, and how its catalog follows. Feature level 7. */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { isShared, type Storage } from "../spec/storage.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { catalogOf, type CatalogRow } from "../../storage/backup/state.ts";
 import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-
-const level = 7;
 
 function listPresent(world: World, id: string): CatalogRow["snapshots"] {
   const { snapshots, snapshotsOn } = catalogOf(world, id);
@@ -24,9 +23,9 @@ export const listTravelling = (world: World, id: string, isWholeImage = false): 
 export function whySnapshotsStay(world: World, id: string, node: string, isWholeImage = false): string | null {
   const [snapshot] = listTravelling(world, id, isWholeImage);
   if (snapshot === undefined) return null;
-  const isClusterOld = featureLevelOf(world) < level;
-  if (!isClusterOld && agentLevelOf(world, node) >= level) return null;
-  const lack = isClusterOld ? `feature level ${level}` : `an agent of 0.7.0 on ${node}`;
+  const isClusterOld = !supports(world, "travellingSnapshots");
+  if (!isClusterOld && agentSupports(world, node, "travellingSnapshots")) return null;
+  const lack = isClusterOld ? `feature level ${levelFor("travellingSnapshots")}` : `an agent of 0.7.0 on ${node}`;
   return `${id} has snapshots, which move only with ${lack} (or remove each, as with: ${formatSnapshotRemoval(world, id, snapshot)})`;
 }
 

@@ -19,7 +19,7 @@
  * Invariants: a volume stays with its tenant, and has one writer at a time unless it is an application's. A spec never shrinks a volume or
  * changes its driver or location, which would lose its data. A volume is not deleted while an instance reads it.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { exactSizeText } from "../../kernel/text/parse-amount.ts";
@@ -43,7 +43,7 @@ import {
   volumeIdOf,
 } from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { hasLevel4Volumes, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
+import { hasVolumeSettings, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { workloadOfVolume } from "./volume-failover.ts";
 import { openMoveOf } from "../../storage/migration/state.ts";
@@ -67,7 +67,8 @@ export interface Claimant {
 export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
   const attachmentConflict = attachmentRefusal(world, workload, spec);
   if (attachmentConflict !== null) return attachmentConflict;
-  if (hasLevel4Volumes(spec.template) && featureLevelOf(world) < 4) return belowLevel4("these settings of volumes");
+  if (hasVolumeSettings(spec.template) && !supports(world, "volumeSettings"))
+    return refuseVolumeSettings("these settings of volumes");
   // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
   const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
   for (const name of names) {
@@ -143,7 +144,7 @@ function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection
   }
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
-  return featureLevelOf(world) < 4 ? belowLevel4("volumes that grow") : null;
+  return supports(world, "volumeSettings") ? null : refuseVolumeSettings("volumes that grow");
 }
 
 /** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */
@@ -171,7 +172,7 @@ function storageMismatch({ id, row }: Volume, entry: Entry): string | null {
   return `${id} has ${presentLocation}, which cannot change in the file`;
 }
 
-const belowLevel4 = (what: string): Rejection =>
+const refuseVolumeSettings = (what: string): Rejection =>
   reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
 
 /**
@@ -345,7 +346,7 @@ function* writerEvents(
   // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
   if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
     yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
-  if (row !== undefined && sizeBytes > row.sizeBytes && featureLevelOf(world) >= 4)
+  if (row !== undefined && sizeBytes > row.sizeBytes && supports(world, "volumeSettings"))
     yield events.VolumeGrown.of(id, { sizeBytes });
   if (isApplicationVolume(world, id)) return yield* sharingEvents(world, spec, entry, id, node);
   // A volume belongs to the workload in its id until it is adopted. So a new volume with another's name in `from` is adopted at once.

@@ -1,4 +1,5 @@
 import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
+import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../artifact/state.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
@@ -30,10 +31,10 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
     // An older agent would pull without the login, and share the image with all tenants.
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
-      ? ["level-6:a registry's login"]
+      ? [featureNeed("registryLogins", "a registry's login")]
       : []),
     // An older agent would wait for an image that the cluster has released.
-    ...(lacksImage(world, spec) ? ["level-7:a machine without its first image"] : []),
+    ...(lacksImage(world, spec) ? [featureNeed("releasedImages", "a machine without its first image")] : []),
     ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
   return [

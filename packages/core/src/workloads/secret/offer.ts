@@ -2,8 +2,9 @@
  * A deployment offers a secret the value that its project's files have (docs/internals/workloads/secrets.md#offers). The secret follows those
  * files only while it has the value that they had last, so an offer never replaces what somebody has set by hand.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import type { OfferSecret } from "./commands.ts";
 import { SecretOffered, type Sealed } from "./events.ts";
@@ -16,8 +17,12 @@ export function decideOffer(
   { id, sealed, dryRun }: typeof OfferSecret.Type,
   decideSet: (world: World, id: string, sealed: Sealed) => Decision,
 ): Decision {
-  if (featureLevelOf(world) < SecretOffered.level)
-    return reject("conflict", `an offer needs feature level ${SecretOffered.level}`, "set the secret: aether secret set --help");
+  if (!supports(world, "offeredSecrets"))
+    return reject(
+      "conflict",
+      `an offer needs feature level ${levelFor("offeredSecrets")}`,
+      "set the secret: aether secret set --help",
+    );
   const row = world.get(secrets, id)?.row;
   const fingerprint = fingerprintOf(sealed);
   const outcome = chooseOutcome(row, fingerprint);

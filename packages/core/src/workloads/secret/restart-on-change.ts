@@ -1,8 +1,9 @@
 /** What a changed secret does to the workloads that name it. */
-import { agentLevelOf } from "../../cluster/agent/state.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { PlacementSecretsChanged } from "../placement/events.ts";
 import { isActive, placements } from "../placement/state.ts";
@@ -10,7 +11,6 @@ import { newestPathsIn, newestPathsOf, referencesIn, startTextsOf } from "../spe
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { WorkloadRestarted } from "../workload/events.ts";
 import { templateAt, workloads, type WorkloadRow } from "../workload/state.ts";
-import { SecretAnnounced } from "./events.ts";
 
 export type Reaction = NonNullable<WorkloadSpec["onSecretChange"]>;
 
@@ -19,13 +19,9 @@ const eventsMax = 1_000;
 /** Refuses `on_secret_change` while the feature level still allows members of 0.3.0, which do not know the field. */
 export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec): Rejection | null {
   const level = featureLevelOf(world);
-  if (onSecretChange === undefined || level >= SecretAnnounced.level) return null;
+  if (onSecretChange === undefined || levelSupports(level, "secrets")) return null;
   const hint = "once every member runs the new version: aether cluster upgrade --finalize";
-  return reject(
-    "feature_level",
-    `on_secret_change needs feature level ${SecretAnnounced.level}, the cluster is at ${level}`,
-    hint,
-  );
+  return reject("feature_level", `on_secret_change needs feature level ${levelFor("secrets")}, the cluster is at ${level}`, hint);
 }
 
 /** A variable cannot change in a running program, so a secret in one restarts it. A job is never run again for a secret. */
@@ -77,7 +73,7 @@ export function planSecretChange(world: World, workload: Stored<WorkloadRow>, pa
     .filter(({ row }) => isActive(row) && row.placed.at < at && namesSecret(row.revision));
   if (signal === "restart") return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, {})];
   return behind.flatMap(({ id, row }) => {
-    const canFetch = agentLevelOf(world, row.node) >= PlacementSecretsChanged.level;
+    const canFetch = agentSupports(world, row.node, "secrets");
     return canFetch && (row.secretsChanged?.at ?? 0) < at ? PlacementSecretsChanged.of(id, { at, signal }) : [];
   });
 }

@@ -3,7 +3,7 @@ import * as Result from "effect/Result";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { normaliseSchedule } from "./cron.ts";
-import { level6Keys } from "./level6.ts";
+import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { cronFault, nextDueTime } from "./schedule.ts";
 import { specOf } from "./testing/specs.ts";
 
@@ -13,7 +13,8 @@ function dueTimes(written: string, from: string, count: number): readonly string
     new Date((at = nextDueTime(normaliseSchedule(written), at) ?? 0)).toISOString().slice(0, 16),
   );
 }
-const needsLevel6 = (written: string): boolean => level6Keys(specOf({ schedule: normaliseSchedule(written) })).length > 0;
+const isExtendedSchedule = (written: string): boolean =>
+  keysOfLevel(6, specOf({ schedule: normaliseSchedule(written) })).length > 0;
 
 it.each([
   ["0 9 * * SAT-SUN", "0 9 * * 6,0"],
@@ -25,7 +26,7 @@ it.each([
   ["@daily", "0 0 * * *"],
   [" 0  9 * * tue", " 0  9 * * tue"],
 ])("%j is stored as %j, which members of every release evaluate", (written, cron) => {
-  expect([normaliseSchedule(written).cron, needsLevel6(written)]).toEqual([cron, false]);
+  expect([normaliseSchedule(written).cron, isExtendedSchedule(written)]).toEqual([cron, false]);
 });
 
 // 1 January 2028 is a Saturday, in a leap year.
@@ -44,7 +45,7 @@ it.each([
   ["@every 90m", ["2028-01-01T01:30", "2028-01-01T03:00"]],
 ])("%j is due on the right days, and needs level 6", (written, expected) => {
   expect(dueTimes(written, "2028-01-01T00:00", expected.length)).toEqual(expected);
-  expect(needsLevel6(written)).toBe(true);
+  expect(isExtendedSchedule(written)).toBe(true);
 });
 
 it.each([

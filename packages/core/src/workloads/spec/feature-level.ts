@@ -1,24 +1,20 @@
-import { isSet, keysOfLevel } from "./keys/places.ts";
-import { needsLevel6Agent } from "./level6-template.ts";
-import { level6Keys } from "./level6.ts";
-import { level7Keys, needsLevel7Agent } from "./level7.ts";
+/** The feature levels that follow from the features that a spec uses. */
+import { levelFor, type Feature, type FeatureUse } from "../../kernel/features.ts";
+import { listAgentUses, listFeatureUses } from "./feature-uses.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { hasLevel4Volumes } from "./volume-rules.ts";
-
-const level4Keys = keysOfLevel(4);
 
 /** The feature level at which an agent knows all keys of the template. */
-export function templateFeatureLevel(template: Template): number {
-  if (needsLevel7Agent(template)) return 7;
-  if (needsLevel6Agent(template)) return 6;
-  return hasLevel4Keys({ template }) || hasLevel4Volumes(template) ? 4 : 3;
-}
+export const templateFeatureLevel = (template: Template): number => highestLevelOf(listAgentUses(template));
 
 /** The feature level at which every member knows all keys of the spec. */
-export function specFeatureLevel(spec: WorkloadSpec): number {
-  if (level7Keys(spec).length > 0) return 7;
-  if (level6Keys(spec).length > 0) return 6;
-  return spec.service !== undefined || hasLevel4Keys(spec) || hasLevel4Volumes(spec.template) ? 4 : 3;
-}
+export const specFeatureLevel = (spec: WorkloadSpec): number => highestLevelOf(listFeatureUses(spec));
 
-const hasLevel4Keys = (spec: Pick<WorkloadSpec, "template">): boolean => level4Keys.some((key) => isSet(key, spec));
+/** The rules of these features refuse their keys themselves, each in its own words. */
+const refusedElsewhere: readonly Feature[] = ["applications", "names", "secrets", "volumeSettings", "volumeBackups"];
+
+/** The uses that the command and the leader check with `describeUnsupported`. */
+export const listCheckedUses = (spec: WorkloadSpec): readonly FeatureUse[] =>
+  listFeatureUses(spec).filter(({ feature }) => !refusedElsewhere.includes(feature));
+
+const highestLevelOf = (uses: readonly FeatureUse[]): number =>
+  Math.max(levelFor("workloads"), ...uses.map(({ feature }) => levelFor(feature)));

@@ -1,4 +1,5 @@
 /** Whether a container is stopped by its image's STOPSIGNAL. Agents load this file, so it imports nothing of Effect. */
+import { levelSupports } from "../../kernel/features.ts";
 import { parseStopSignal, type StopSignal } from "./signals.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
@@ -12,6 +13,6 @@ export const chooseStopSignal = (template: Pick<Template, "kind" | "stop">, ofIm
 /** Files of earlier releases may state SIGTERM. So below feature level 7 the note of that is left out, and the spec is not refused. */
 export async function fitSignalToLevel(spec: WorkloadSpec, readLevel: () => Promise<number>): Promise<WorkloadSpec> {
   const { overridesImage, ...stop } = spec.template.stop;
-  if (overridesImage === undefined || (await readLevel()) >= 7) return spec;
+  if (overridesImage === undefined || levelSupports(await readLevel(), "imageSignalOverride")) return spec;
   return { ...spec, template: { ...spec.template, stop } };
 }

@@ -7,7 +7,7 @@ import { fixedPortKeys } from "./fixed-ports.ts";
 import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
-import { hasLevel4Volumes } from "./volume-rules.ts";
+import { hasVolumeSettings } from "./volume-rules.ts";
 
 /** `levelNeeds` name the template's newer keys. Members pass them (required-capabilities.ts); an agent that has the template needs none. */
 export function listNeeds(template: Template, tenant: string | undefined, levelNeeds: readonly string[]): readonly string[] {
@@ -21,7 +21,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(kind === "process" && volumes.some(({ readOnly }) => readOnly === true) ? [readOnlyVolumesNeed] : []),
-      ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
+      ...(hasVolumeSettings(template) ? ["volume-settings"] : []),
       ...(hasNameSettings(template) ? ["names"] : []),
       ...levelNeeds,
       ...mounts.map(({ source }) => `folder:${source}`),

@@ -15,7 +15,7 @@ const monthsMax = 41 * 12;
 
 /** The first due time later than `after`, in Unix milliseconds. Null when the schedule is malformed or never comes due. */
 export function nextDueTime({ cron, timeZone }: Schedule, after: number): number | null {
-  if (!needsLevel6({ cron, timeZone })) return nextPlain(cron, timeZone, after);
+  if (!isExtendedSchedule({ cron, timeZone })) return nextPlain(cron, timeZone, after);
   const reading = readCron(cron);
   if ("message" in reading) return null;
   // Counted from 1970, so that neither a new leader nor a changed file shifts it.
@@ -24,7 +24,7 @@ export function nextDueTime({ cron, timeZone }: Schedule, after: number): number
 }
 
 /** Members below feature level 6 evaluate only the schedules that Effect's Cron can parse. */
-export const needsLevel6 = (schedule: Schedule | undefined): boolean =>
+export const isExtendedSchedule = (schedule: Schedule | undefined): boolean =>
   schedule !== undefined && Result.isFailure(Cron.parse(schedule.cron));
 
 export function cronFault(cron: string): CronFault | undefined {

@@ -232,9 +232,9 @@ export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
 }
 
 /** Whether a volume uses something of feature level 4, which older members and agents must not be given. */
-export const hasLevel4Volumes = ({ volumes }: Pick<Template, "volumes">): boolean => volumes.some(isOfLevel4);
+export const hasVolumeSettings = ({ volumes }: Pick<Template, "volumes">): boolean => volumes.some(hasSettings);
 
-function isOfLevel4({ driver, replication, location, from, owner, mode, readOnly }: Entry): boolean {
+function hasSettings({ driver, replication, location, from, owner, mode, readOnly }: Entry): boolean {
   if (driver === "qcow2" || (driver === "zfs" && replication !== undefined)) return true;
   return (location ?? from ?? owner ?? mode ?? readOnly) !== undefined;
 }

@@ -1,10 +1,11 @@
 /** The noun `successor` (docs/internals/workloads/successors.md). The scheduler chooses and releases successors. */
 import { agents } from "../../cluster/agent/state.ts";
 import { nothing, reject } from "../../kernel/command.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { isNewer, type NounView } from "../../kernel/view.ts";
 import { ReportSuccessor } from "./commands.ts";
-import { SuccessorChosen, successorEvents, SuccessorReported } from "./events.ts";
+import { successorEvents, SuccessorReported } from "./events.ts";
 import { evolveSuccessor, successors, type SuccessorRow } from "./state.ts";
 import { successorsInView, type LoadOrder } from "./view-key.ts";
 
@@ -22,7 +23,7 @@ const view: NounView<SuccessorRow, LoadOrder> = {
   key: successorsInView,
   to: { index: "node" },
   render({ node, incarnation, inputs, chosen, tenant = null }, level, world) {
-    if (inputs === undefined || level < SuccessorChosen.level) return undefined;
+    if (inputs === undefined || !levelSupports(level, "successors")) return undefined;
     if (world.get(agents, node)?.row.incarnation !== incarnation) return undefined;
     return { ...inputs, index: chosen.index, tenant };
   },

@@ -1,22 +1,20 @@
 /** Who may declare which backup policy. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../placement/state.ts";
 import { execRefusal } from "./policy.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
-import { VolumeJobRequested } from "../../storage/job/events.ts";
 
 /** The agent reaches the repository from the node's own network and unpacks it with its own rights, so no tenant chooses it. */
 export function backupPolicyRefusal(world: World, actor: Identity, id: string, { backup }: WorkloadSpec): Rejection | null {
   if (backup === undefined) return null;
-  const { level } = VolumeJobRequested;
-  if (featureLevelOf(world) < level)
-    return reject("feature_level", `[backup] needs feature level ${level}`, "see: aether cluster upgrade --help");
+  if (!supports(world, "volumeBackups")) return refuseFeature("volumeBackups", "[backup]");
   if (tenantOf(actor) === undefined) return null;
   // A hook is a shell, also in an instance that still runs what an operator has declared.
   const live =

@@ -1,7 +1,8 @@
 /** Host names, ports and `stay` are granted by a tenant's policy, since the cluster has each only once (docs/internals/workloads/tenancy.md). */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { isPortOfOthers } from "./ports.ts";
@@ -23,8 +24,6 @@ interface Claim {
   readonly isGranted: (grants: Grants) => boolean;
 }
 
-/** Below this feature level no policy can hold a grant, so no grant is required. */
-export const grantsFeatureLevel = 6;
 export const grantKeys = ["hosts", "ports", "stay", "networks", "capabilities", "devices", "sysctls"] as const;
 export const hasGrants = ({ policy }: Tenant): boolean => grantKeys.some((key) => policy?.[key] !== undefined);
 
@@ -74,12 +73,7 @@ export function findUngrantedClaims(world: World, tenant: string): readonly stri
 /** Why this tenant cannot have these grants. */
 export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejection | null {
   if (!hasGrants(tenant)) return null;
-  if (!isInForce(world))
-    return reject(
-      "feature_level",
-      `grants such as hosts, ports and stay need feature level ${grantsFeatureLevel}`,
-      "see: aether cluster upgrade --help",
-    );
+  if (!isInForce(world)) return refuseFeature("tenantGrants");
   const { hosts = [], ports = [] } = tenant.policy ?? {};
   const others = [...world.all(tenants)].filter((other) => other.id !== id).toSorted((a, b) => (a.id < b.id ? -1 : 1));
   for (const { id: other, row } of others) {
@@ -103,7 +97,8 @@ function refusal(world: World, tenant: string, claims: readonly Claim[], held: r
   );
 }
 
-const isInForce = (world: World): boolean => featureLevelOf(world) >= grantsFeatureLevel;
+/** Without the feature no policy can hold a grant, so no grant is required. */
+const isInForce = (world: World): boolean => supports(world, "tenantGrants");
 
 /** Unlike a route's, a grant's star stands for any number of labels. */
 const covers = (grant: string, host: string): boolean =>

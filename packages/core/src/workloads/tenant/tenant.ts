@@ -1,15 +1,16 @@
 import { declaredBackup } from "../../kernel/declared-backup.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { tenantRules } from "./decide.ts";
 import { Tenant, tenantEvents, TenantSet } from "./events.ts";
-import { grantsFeatureLevel, hasGrants } from "./grants.ts";
-import { hasMemberQuotas, memberQuotasFeatureLevel } from "./quotas.ts";
+import { hasGrants } from "./grants.ts";
+import { hasMemberQuotas } from "./quotas.ts";
 import { evolveTenant, tenants } from "./state.ts";
 import { tenantRoutes } from "./routes.ts";
 
 function levelNeededBy(wanted: Tenant): number {
-  if (hasMemberQuotas(wanted)) return memberQuotasFeatureLevel;
-  return hasGrants(wanted) ? grantsFeatureLevel : 0;
+  if (hasMemberQuotas(wanted)) return levelFor("memberQuotas");
+  return hasGrants(wanted) ? levelFor("tenantGrants") : 0;
 }
 
 export const tenant = defineNoun({

@@ -14,13 +14,15 @@
  * Most commands that find their work done succeed without an event. The rules check first who asks, then who owns the workload, and then
  * what is asked. The first refusal is the answer.
  */
+import { describeUnsupported } from "../../kernel/features.ts";
 import { listNeededArtifacts } from "../artifact/needed.ts";
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
+import { listCheckedUses } from "../spec/feature-level.ts";
 import { underPolicies } from "./policies.ts";
 import {
   reject,
@@ -41,8 +43,6 @@ import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../tenant/backup-policy.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { level6Keys } from "../spec/level6.ts";
-import { level7Keys } from "../spec/level7.ts";
 import { hasNameSettings } from "../spec/needs.ts";
 import { asksForInterface, findNetworkKey } from "../spec/private-network.ts";
 import { specFaults } from "../spec/rules.ts";
@@ -61,7 +61,7 @@ import { planWorkload } from "../scheduler/plan.ts";
 import { replicasRefusal } from "../scheduler/tenant-quota.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
-import { bindSpec, scopesFeatureLevel } from "../names/bind.ts";
+import { bindSpec } from "../names/bind.ts";
 import { nicRefusal } from "../network/decide.ts";
 import { blockedRestartRefusal } from "../scheduler/stopped-instances.ts";
 import { hostAccessRefusal } from "../host-grant/refusal.ts";
@@ -129,7 +129,7 @@ export function declareWorkload(
 }
 
 function declareForNextRestart(world: World, id: string, spec: WorkloadSpec, context: DecideContext): Decision {
-  if (featureLevelOf(world) < 7) return belowLevel("a change that waits for the next restart needs feature level 7");
+  if (!supports(world, "deferredChanges")) return belowLevel("a change that waits for the next restart needs feature level 7");
   if (spec.template.kind !== "vm" || spec.type === "job")
     return reject("invalid", "only a machine that is no job can wait for its next restart", "leave --at-next-restart out");
   const decision = declareWorkload(world, id, spec, context);
@@ -143,7 +143,7 @@ function declareForNextRestart(world: World, id: string, spec: WorkloadSpec, con
 }
 
 function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpec | Rejection {
-  if (featureLevelOf(world) < scopesFeatureLevel) return spec;
+  if (!supports(world, "scopedNames")) return spec;
   const existing = world.get(workloads, id)?.row.spec;
   const earlier = existing !== undefined && existing.tenant === spec.tenant ? [existing.template] : [];
   return bindSpec(world, { tenant: spec.tenant ?? null, earlier }, `workload ${id}`, spec);
@@ -313,18 +313,11 @@ function artifactRefusal(world: World, actor: Identity, id: string, spec: Worklo
   return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
 }
 
-/** Refuses keys that some member may not know yet. The refusal names all keys of level 6, or else the first of level 7, or else those of 4. */
+/** Refuses keys that some member may not know yet. */
 function featureLevelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
-  const level = featureLevelOf(world);
-  if (level < 6) {
-    const keys = level6Keys(spec);
-    if (keys.length > 0) return belowLevel(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
-  }
-  if (level < 7) {
-    const [key] = level7Keys(spec);
-    if (key !== undefined) return belowLevel(`${key} needs feature level 7`);
-  }
-  if (level < 4 && hasNameSettings(spec.template)) return belowLevel("uses and dns need feature level 4");
+  const message = describeUnsupported(featureLevelOf(world), listCheckedUses(spec));
+  if (message !== undefined) return reject("feature_level", message, "see: aether cluster upgrade --help");
+  if (!supports(world, "names") && hasNameSettings(spec.template)) return belowLevel("uses and dns need feature level 4");
   return null;
 }
 

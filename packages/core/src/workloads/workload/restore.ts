@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { services } from "../../delivery/application/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelFor } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
@@ -42,7 +43,7 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
   level: (wanted) => {
     const { spec, stoppedSlots } = wanted as Desired;
-    return stoppedSlots === undefined ? specFeatureLevel(spec) : WorkloadSlotsStopped.level;
+    return stoppedSlots === undefined ? specFeatureLevel(spec) : levelFor("stopsAndStarts");
   },
   restore: (id, now, wanted) => {
     // A release that the cluster has is left to its service, which stops nothing that has traffic.

@@ -3,6 +3,7 @@
  * of them, and then their changes. They are rendered once for each feature level, and no session remembers what it was sent.
  */
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Clock } from "@aether/raft/internal/types";
@@ -16,8 +17,6 @@ interface Rendered {
   whole: string | null;
 }
 
-/** The first feature level whose agents know the frame `broadcast`. */
-const broadcastFeatureLevel = 4;
 /** A rate limit for frames with all things. When thousands of agents dial at once, their views, heartbeats and Raft come first. */
 const bytesPerMs = 32_000;
 const burstMs = 20;
@@ -43,7 +42,7 @@ export class Broadcast {
   }
 
   add(reader: Reader): void {
-    if (reader.level < broadcastFeatureLevel) return;
+    if (!levelSupports(reader.level, "broadcasts")) return;
     this.#renderedAt(reader.level);
     this.#readers.add(reader);
     this.#waiting.add(reader);

@@ -16,6 +16,7 @@ import { firstLost } from "@aether/core/internal/cluster/agent/port-reuse-horizo
 import { agents, isObserveOnly } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isOutdated, join, checkFeatureLevel, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
@@ -221,7 +222,7 @@ export class Hub {
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
     const horizon = this.#relay.isUnsure ? { ...this.#horizon, unsure: true } : this.#horizon;
     const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon };
-    const seenFrom = n === 1 && session.level >= 7 ? session.address : undefined;
+    const seenFrom = n === 1 && levelSupports(session.level, "privatePorts") ? session.address : undefined;
     send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms, seenFrom });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#ports.onConfirmed?.(session, () => this.#renew(session, now));

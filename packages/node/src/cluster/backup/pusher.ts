@@ -1,8 +1,7 @@
 /** Pushes the last recorded backup to the git remote. It retries until the remote accepts, and overwrites others' commits only if forced. */
 import { FailPush, RecordPush } from "@aether/core/internal/cluster/backup-job/commands";
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
-import { BackupPushedAs } from "@aether/core/internal/cluster/backup-job/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
 import { Untrusted } from "@aether/store/internal/git/remote-faults";
@@ -115,7 +114,7 @@ export class Pusher {
   /** The last recorded push to this remote. Left out until the feature level can record that a commit has another id at the remote. */
   #before(remote: string): Pick<PushOptions, "before"> {
     const { world } = this.#options.store;
-    if ((theCluster(world)?.row.featureLevel ?? 1) < BackupPushedAs.level) return {};
+    if (!supports(world, "rewrittenBackups")) return {};
     const { pushed } = backupsOf(world);
     return { before: pushed?.remote === remote ? { commit: pushed.commit, as: pushed.as ?? pushed.commit } : null };
   }

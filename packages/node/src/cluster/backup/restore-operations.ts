@@ -1,12 +1,11 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
-import { timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
+import { supports, timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
 import { restoreDeployments } from "@aether/core/internal/delivery/application/restore";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { thingsLimitDefault } from "@aether/core/internal/cluster/backup-job/shapes";
 import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { isHarmlessToRepeat, overridesFeatureLevel } from "@aether/core/internal/cluster/restoration/commands";
+import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { findOngoingWork } from "@aether/core/internal/maintenance/restore/ongoing-work";
@@ -118,7 +117,7 @@ async function restoreOnce(
     const done = await d.gateway.settle({ command, actor: caller, request }, submitMs);
     return done.ok ? { index: done.index, answer: done.answer } : done.rejection;
   };
-  const overrides = asked.plan === undefined && (theCluster(d.store.world)?.row.featureLevel ?? 1) >= overridesFeatureLevel;
+  const overrides = asked.plan === undefined && supports(d.store.world, "restoreOverrides");
   const done = await runnerOf(d, overrides, consentTo(asked.confirmVolumes ?? [])).run(plan, source, submit);
   if ("rejected" in done) return done;
   const index = done.index ?? d.store.applied;

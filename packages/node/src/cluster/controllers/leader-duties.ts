@@ -5,13 +5,13 @@
  * state's digest. A pass that calls `wake()` asks for the next one, so its controller samples once in each `gapMs`.
  */
 import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/cluster/commands";
-import { LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { members as memberTable, membersOnDuty } from "@aether/core/internal/cluster/member/state";
 import { upgradeOf, upgrades } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeId } from "@aether/raft/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
@@ -197,7 +197,7 @@ async function recordTimesAhead(
   const { at } = member.store.moment();
   if (at - clock.now() <= aheadLeastMs) return;
   const row = theCluster(world)?.row;
-  if (row === undefined || row.featureLevel < LogTimeAhead.level || row.timesAhead?.at(-1)?.log === at) return;
+  if (row === undefined || !levelSupports(row.featureLevel, "timeAheadRecords") || row.timesAhead?.at(-1)?.log === at) return;
   const answer = await submit(RecordLogTimeAhead.of(cluster.name, { clock: clock.now() }));
   if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
 }

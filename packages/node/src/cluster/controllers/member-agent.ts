@@ -13,12 +13,13 @@ import { tokens } from "@aether/core/internal/cluster/agent-token/state";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { Command } from "@aether/core/internal/kernel/command";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { World } from "@aether/core/internal/kernel/world";
 import { volumesOn } from "@aether/core/internal/cluster/member/removal-risks";
 import { joinedMembers, members } from "@aether/core/internal/cluster/member/state";
@@ -59,7 +60,7 @@ export function memberAgentStep(world: World, node: string, file: MemberAgentFil
   const cluster = theCluster(world)?.row;
   const member = world.get(members, node)?.row;
   const agent = world.get(agents, node)?.row;
-  if (cluster === undefined || cluster.featureLevel < memberRolesFeatureLevel) return null;
+  if (cluster === undefined || !levelSupports(cluster.featureLevel, "memberRoles")) return null;
   if (member === undefined || member.left || member.duty === "joining" || member.duty === "shutting-down") return null;
   const wanted = memberRolesIn(cluster.configuration);
   // The agent that this member invited has joined.

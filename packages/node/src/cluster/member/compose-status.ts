@@ -1,5 +1,6 @@
 /** Makes a member's own peer status, for the daemon and the simulator. */
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import type { CoreStatus } from "@aether/raft/internal/types";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
@@ -28,7 +29,7 @@ export function composeStatus({ store, ...fields }: Fields & { readonly store: E
   return {
     ...fields,
     level: featureLevel,
-    clusterLevel: featureLevelOf(store),
+    clusterLevel: storedFeatureLevel(store),
     initialised: store !== null && clusterRow(store.world) !== undefined,
     applied: store?.applied ?? 0,
     voters: store?.membership.voters ?? [],
@@ -38,8 +39,7 @@ export function composeStatus({ store, ...fields }: Fields & { readonly store: E
   };
 }
 
-export const featureLevelOf = (store: EventStore | null): number =>
-  (store === null ? undefined : clusterRow(store.world)?.featureLevel) ?? 1;
+export const storedFeatureLevel = (store: EventStore | null): number => (store === null ? 1 : featureLevelOf(store.world));
 
 /** What is on file, raised by what a leader knows at this very moment. `status` is null while the member takes no part. */
 export function watermarksNow(watermarks: Watermarks, status: CoreStatus | null): Record<string, Watermark> {

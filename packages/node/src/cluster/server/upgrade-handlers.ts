@@ -1,12 +1,12 @@
 /** Handlers of the routes of upgrades. */
 import { RaiseFeatureLevel } from "@aether/core/internal/cluster/cluster/commands";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { unannounced } from "@aether/core/internal/cluster/upgrade/decide";
 import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { trustInWorld } from "@aether/core/internal/identity/signature/state";
 import type { Answer } from "@aether/store/internal/types";
-import { clusterRow } from "../member/rows.ts";
 import { settledFeatureLevel } from "../member/feature-levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
@@ -54,7 +54,7 @@ async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | R
   const index = await readPoint(o, "linearizable");
   if (typeof index !== "number") return index;
   const statuses = await o.statuses();
-  const from = clusterRow(o.store.world)?.featureLevel ?? 1;
+  const from = featureLevelOf(o.store.world);
   const level = settledFeatureLevel(o.store, statuses, 0);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);

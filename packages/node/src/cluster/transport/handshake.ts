@@ -93,8 +93,6 @@ const parseFeatureLevel = ({ features }: Hello): number =>
 
 /** The sender reads questions on the control connection (questions.ts), and lets that connection's signs of life count for the other two. */
 export const questionsFeature = "questions";
-/** Both are used only from this feature level of the cluster on. */
-export const questionsLevel = 7;
 
 /** A build for tests may scale the lease times, and then names its scale. All members must have the same, because any of them may lead next. */
 export const timeScaleFeatures: readonly string[] = timeScale === 1 ? [] : [`time-scale:${timeScale}`];

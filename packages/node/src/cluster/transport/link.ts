@@ -6,6 +6,7 @@
  * (`Hello`).
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Peer } from "@aether/raft/internal/types";
 import type { TLSSocket } from "node:tls";
 import { WebSocket } from "ws";
@@ -20,7 +21,6 @@ import {
   validateHello,
   parseHello,
   questionsFeature,
-  questionsLevel,
   type Channel,
   type Hello,
   type HelloContext,
@@ -118,7 +118,7 @@ export class Link {
 
   /** Whether the link is open, the peer reads questions, and the cluster's feature level allows them. */
   get takesQuestions(): boolean {
-    return this.#connection?.readsQuestions === true && (this.#context.judge.level?.() ?? 1) >= questionsLevel;
+    return this.#connection?.readsQuestions === true && levelSupports(this.#context.judge.level?.(), "peerQuestions");
   }
 
   /** When the last sign of life came on the present connection. */

@@ -2,9 +2,8 @@
  * The leader reads each certificate that a user supplies, and records its dates and whether it names its host. Lists and alerts can so
  * speak of it without its key.
  */
-import { clusters, featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordInspection } from "@aether/core/internal/delivery/certificate/commands";
-import { CertificateInspected } from "@aether/core/internal/delivery/certificate/events";
 import { certificates, inspectionOf, secretRevisionOf } from "@aether/core/internal/delivery/certificate/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { inspectPem } from "../../agent/delivery/ingress/pem.ts";
@@ -37,7 +36,7 @@ class Inspector implements Reconciler {
 
   async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
     const { world, wakeIn } = this.#context;
-    if (featureLevelOf(world) < CertificateInspected.level) return [];
+    if (!supports(world, "certificateInspection")) return [];
     const uninspected = [...world.all(certificates)].filter(({ row }) => row.source === "secret" && inspectionOf(row) === null);
     const commands: Command[] = [];
     const retryAt = new Map<string, number>();

@@ -1,6 +1,6 @@
 /** The leader's controller of lasting addresses: each service that a workload uses has a row with its ports and shares. */
 import { services } from "@aether/core/internal/delivery/application/state";
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
@@ -8,7 +8,6 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands";
-import { addressFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-address";
 import { listNeededServices } from "@aether/core/internal/workloads/spec/bindings";
@@ -28,7 +27,7 @@ export const addressController: NodeController = {
     let unsettled: readonly string[] = [];
     return {
       reconcile(wakeup) {
-        if ((theCluster(world)?.row.featureLevel ?? 0) < addressFeatureLevel) return [];
+        if (!supports(world, "serviceAddresses")) return [];
         unsettled = [...new Set([...unsettled, ...concerned(world, wakeup)])].filter((name) => {
           const stored = world.get(addresses, name)?.row;
           const wanted = wantedAddress(world, name);

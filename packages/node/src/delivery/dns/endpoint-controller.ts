@@ -5,7 +5,7 @@
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -16,7 +16,6 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
 import { roomIn } from "@aether/core/internal/delivery/discovery/decide";
-import { namesFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { endpoints, reportedEndpoint } from "@aether/core/internal/delivery/discovery/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Clock } from "@aether/raft/internal/types";
@@ -81,7 +80,7 @@ class EndpointReconciler {
   pass(wakeup: Wakeup): readonly Command[] {
     const { world, wakeIn } = this.#context;
     const now = this.#ports.timers.now();
-    if ((theCluster(world)?.row.featureLevel ?? 0) < namesFeatureLevel) return [];
+    if (!supports(world, "names")) return [];
     const mode = networkSettingsOf(world)?.mode;
     const hasOtherMode = mode !== this.#networkMode;
     this.#networkMode = mode;

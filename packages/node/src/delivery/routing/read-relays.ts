@@ -1,10 +1,10 @@
 /** The traffic of a service that has no routes: what the relays of its callers' nodes have counted. */
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import * as Schema from "effect/Schema";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { SideReading, trafficTopic, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
-import { addressFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -35,7 +35,7 @@ function callingNodes(world: World, service: string): readonly string[] {
     .flatMap(({ id }) => world.by(placements, "workload", id).flatMap(({ row }) => (isActive(row) ? row.node : [])));
   const hasRelay = (node: string): boolean => {
     const agent = world.get(agents, node)?.row;
-    return agent?.contact !== "lost" && (agent?.report?.state.level ?? 0) >= addressFeatureLevel;
+    return agent?.contact !== "lost" && levelSupports(agent?.report?.state.level, "serviceAddresses");
   };
   return [...new Set(nodes)].filter(hasRelay).toSorted().slice(0, nodesMax);
 }

@@ -6,9 +6,9 @@ import { agents as agentRows } from "@aether/core/internal/cluster/agent/state";
 import { reject } from "@aether/core/internal/kernel/command";
 import { hostCheckTopic, hostFixTopic, type HostCheckQuestion } from "@aether/core/internal/maintenance/host-check/protocol";
 import { hostCheckRoutes, HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
-import { featureLevelOf, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { supports, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { packagesFeatureLevel, wantedPackagesIn } from "@aether/core/internal/config/package-settings";
+import { wantedPackagesIn } from "@aether/core/internal/config/package-settings";
 import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
@@ -31,7 +31,7 @@ export const hostCheckHandlers: readonly Handler<OperationDeps & AgentParts>[] =
 ];
 
 function buildQuestion(world: World, again: boolean): HostCheckQuestion {
-  if (featureLevelOf(world) < packagesFeatureLevel) return { again };
+  if (!supports(world, "packages")) return { again };
   return { again, packages: wantedPackagesIn(theCluster(world)?.row.configuration, "agent") };
 }
 

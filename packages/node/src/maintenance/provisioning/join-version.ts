@@ -4,21 +4,20 @@
  */
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { programFeatureLevel, type ProgramOffer } from "@aether/core/internal/cluster/cloud-instance/events";
+import { featureLevelOf, supports } from "@aether/core/internal/cluster/cluster/state";
+import { type ProgramOffer } from "@aether/core/internal/cluster/cloud-instance/events";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
+import { levelFor } from "@aether/core/internal/kernel/features";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Attempt, Joins } from "../../cluster/enrollment/joins.ts";
 
 /** Oldest first. */
 const formats = [
   { featureLevel: 1, format: { joinVersion: 1 } },
-  { featureLevel: 3, format: { joinVersion: 2 } },
-  { featureLevel: programFeatureLevel, format: { hasLogin: true } },
+  { featureLevel: levelFor("secondJoinFormat"), format: { joinVersion: 2 } },
+  { featureLevel: levelFor("servedProgram"), format: { hasLogin: true } },
 ] as const;
-
-const featureLevelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
 
 export const withJoinVersion = (joins: Joins, world: World): Joins => ({
   ...joins,
@@ -35,7 +34,7 @@ export const withJoinVersion = (joins: Joins, world: World): Joins => ({
 /** Where a new attempt's machine is to fetch the program with this digest. */
 export function offerProgram(joins: Joins, world: World, sha256: string, who: Attempt): ProgramOffer | undefined {
   const tokenHash = joins.programTokenHash?.(who);
-  if (tokenHash === undefined || featureLevelOf(world) < programFeatureLevel) return undefined;
+  if (tokenHash === undefined || !supports(world, "servedProgram")) return undefined;
   const others = joinedMembers(world).filter(({ name }) => name !== who.node);
   return { sha256, from: others.map(({ address }) => agentAddressOf(address)), tokenHash };
 }

@@ -2,9 +2,8 @@
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordPublicAddress } from "@aether/core/internal/cluster/public-address/commands";
-import { PublicAddressObserved } from "@aether/core/internal/cluster/public-address/events";
 import { publicAddresses } from "@aether/core/internal/cluster/public-address/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -35,7 +34,7 @@ export function publicAddressScan({ cluster, world, compute, now }: PublicAddres
     return { ...nothing, receipts: asked.value.flatMap((instance) => recordIfNew(world, instance)) };
   };
   const nextAt = (): number => {
-    if (featureLevelOf(world) < PublicAddressObserved.level) return Infinity;
+    if (!supports(world, "publicAddresses")) return Infinity;
     return listedAt + (describeBoots(world) === listedFor ? pollEveryMs : listGapMs);
   };
   return { name: "public addresses", nextAt, due: () => (now() >= nextAt() ? work : null) };

@@ -1,8 +1,9 @@
 /** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/metal/machines.md). */
 import { createHmac, hash } from "node:crypto";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import type { Feature } from "@aether/core/internal/kernel/features";
 import type { AgentCredentials, CallAnswer } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import * as commands from "@aether/core/internal/metal/machine/commands";
@@ -101,7 +102,7 @@ export class InstallHandler {
         });
       }
       case "certify": {
-        const fields = { plan, ...this.#fromLevel7({ hostKey: body["hostKey"] }) };
+        const fields = { plan, ...this.#ifSupported("hostKeys", { hostKey: body["hostKey"] }) };
         return this.#certify(body["request"], (agentKey) => submit(commands.CertifyMachineAgent, { ...fields, agentKey }));
       }
       case "receipt":
@@ -121,8 +122,8 @@ export class InstallHandler {
   }
 
   /** Below that level the leader may be of a release that refuses these fields of a command. */
-  #fromLevel7(fields: object): object {
-    return featureLevelOf(this.#ports.store.world) >= 7 ? fields : {};
+  #ifSupported(feature: Feature, fields: object): object {
+    return supports(this.#ports.store.world, feature) ? fields : {};
   }
 
   #userDataOf(id: string): string | undefined {
@@ -149,7 +150,7 @@ export class InstallHandler {
       identity,
       boot,
       address: address.slice(0, 64),
-      ...this.#fromLevel7({ canTest }),
+      ...this.#ifSupported("hardwareTests", { canTest }),
     };
     const answer =
       tokenRefusal(store.world, tokenHash) ?? (await this.#submit(commands.AnnounceMachine, tokenIdOf(tokenHash), fields));

@@ -1,5 +1,5 @@
 /** Runs the evaluator of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
-import { alertsFeatureLevel } from "@aether/core/internal/monitoring/alert/names";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { AlertEvaluator, watchedNouns } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
 import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
 import { collectConditions } from "@aether/core/internal/monitoring/alert-rule/rules";
@@ -42,7 +42,7 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
           const now = timers.now();
           evaluator.notice(wakeup, now, clusterNow);
           const cluster = theCluster(world)?.row;
-          const mayWrite = shared.isLeading && cluster?.state === "ready" && cluster.featureLevel >= alertsFeatureLevel;
+          const mayWrite = shared.isLeading && cluster?.state === "ready" && levelSupports(cluster.featureLevel, "alerts");
           const commands = mayWrite ? evaluator.commands(now) : [];
           wakeIn(Math.max(0, evaluator.dueAt(mayWrite) - now));
           return commands;

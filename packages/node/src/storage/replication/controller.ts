@@ -2,7 +2,7 @@
  * The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. To
  * promote a replica is to make its node the volume's own.
  */
-import { agentLevelOf, agents } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentSupports } from "@aether/core/internal/cluster/agent/state";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { fences } from "@aether/core/internal/fencing/fence/state";
@@ -217,7 +217,7 @@ class Replicas implements Reconciler {
     const source = this.#world.get(agents, node)?.row.incarnation ?? 0;
     const began = this.#ports.timers.now();
     const set = disks.length === 1 ? undefined : { id: `${id} ${now}`, size: disks.length };
-    const older = set && [node, to].find((name) => agentLevelOf(this.#world, name) < 7);
+    const older = set && [node, to].find((name) => !agentSupports(this.#world, name, "volumeSets"));
     if (older !== undefined) throw new Error(`the agent of ${older} cannot copy several disks at one moment; upgrade it`);
     // The other copies of a set would wait for ever for one that has failed.
     const ending = new AbortController();

@@ -1,4 +1,5 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { heldMs } from "@aether/core/internal/workloads/artifact/decide";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { artifacts, findUsers } from "@aether/core/internal/workloads/artifact/state";
@@ -145,7 +146,8 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
 function planReports(world: World, why: string): readonly Command[] {
   const cluster = theCluster(world);
   const wasWell = backupsOf(world).artifactsFault === undefined;
-  if (cluster === undefined || cluster.row.featureLevel < 6 || wasWell === (why === "")) return [];
+  if (cluster === undefined || !levelSupports(cluster.row.featureLevel, "artifactCopyFaults") || wasWell === (why === ""))
+    return [];
   return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
 }
 

@@ -2,13 +2,13 @@
  * The member's side of an upload. The client repeats `advanceUpload`, and sends parts while the state is "receiving". The state is then
  * "copying" until a quorum of members holds the bytes, and "stored" once the name (the tag) is committed.
  */
+import { supports } from "@aether/core/internal/cluster/cluster/state";
+import { refuseFeature } from "@aether/core/internal/kernel/features";
 import { TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
 import { tagRefusal } from "@aether/core/internal/workloads/artifact/decide";
-import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
 import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
 import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
 import { artifacts } from "@aether/core/internal/workloads/artifact/state";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { qualified, tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -78,13 +78,7 @@ export async function appendPart(
 }
 
 function uploadRefusal(world: World, digest: string, { tag, bytes }: UploadRequest): Rejection | null {
-  const { level } = ArtifactTagged;
-  if ((theCluster(world)?.row.featureLevel ?? 0) < level)
-    return reject(
-      "feature_level",
-      `artifacts need feature level ${level}, and this cluster is below it`,
-      "see: aether cluster upgrade --help",
-    );
+  if (!supports(world, "artifacts")) return refuseFeature("artifacts");
   if (tag !== undefined) return tagRefusal(world, digest, tag, bytes);
   return world.get(artifacts, digest) === undefined ? noArtifact(digest) : null;
 }

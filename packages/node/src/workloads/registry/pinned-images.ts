@@ -1,12 +1,11 @@
 /** The leader tells nodes which images to keep, and asks registries daily whether they still have the digests that specs name. */
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { Table } from "@aether/core/internal/kernel/world";
 import { RecordPinnedImage } from "@aether/core/internal/workloads/pinned-image/commands";
-import { PinnedImageRecorded } from "@aether/core/internal/workloads/pinned-image/events";
 import { pinnedImages } from "@aether/core/internal/workloads/pinned-image/state";
 import { imagesOfService, imagesOfWorkload, type ImageUse } from "@aether/core/internal/workloads/pinned-image/uses";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -70,7 +69,7 @@ class PinnedImages implements Reconciler {
       this.#noteUses(`service/${name}`, row === undefined ? [] : imagesOfService(name, row));
     }
     if (wakeup.sweep) for (const { id } of world.all(pinnedImages)) this.#dirty.add(id);
-    if (featureLevelOf(world) < PinnedImageRecorded.level) return [];
+    if (!supports(world, "pinnedImages")) return [];
     this.#askNext();
     const commands = [...this.#dirty].flatMap((id) => this.#commandFor(id) ?? []);
     this.#dirty.clear();

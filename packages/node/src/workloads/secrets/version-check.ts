@@ -1,12 +1,11 @@
 /** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/workloads/secrets.md). */
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { secretStores, storeFor } from "@aether/core/internal/workloads/secret-store/state";
 import { RecordSecretStoreOutage } from "@aether/core/internal/workloads/secret-store-outage/commands";
-import { SecretStoreOutageBegun } from "@aether/core/internal/workloads/secret-store-outage/events";
 import { secretStoreOutages } from "@aether/core/internal/workloads/secret-store-outage/state";
 import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/internal/workloads/secret-version/checked";
 import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/internal/workloads/secret-version/commands";
@@ -79,8 +78,7 @@ class VersionCheck implements Reconciler {
   #recordOutage(name: string, why: string | null): void {
     const { world } = this.#context;
     const isChange = (world.get(secretStoreOutages, name) === undefined) !== (why === null);
-    if (isChange && featureLevelOf(world) >= SecretStoreOutageBegun.level)
-      this.#commands.push(RecordSecretStoreOutage.of(name, { why }));
+    if (isChange && supports(world, "secretStoreOutages")) this.#commands.push(RecordSecretStoreOutage.of(name, { why }));
   }
 
   #enter(path: string): void {

@@ -1,5 +1,6 @@
 /** What must hold of workloads in the committed log, evaluated after each entry. */
 import { hash } from "node:crypto";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/workloads/auction/events";
 import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -7,7 +8,6 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { SuccessorRow } from "@aether/core/internal/workloads/successor/state";
 import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
 import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
 import {
@@ -137,7 +137,7 @@ export class LogRules {
   #madeBeforeBreak({ id, workload, slot, node }: Placed, { template }: WorkloadSpec): void {
     const { rows } = this.#scene;
     const isAlone = placed(rows, { workload, slot, ended: null }).length === 1;
-    if (featureLevelOf(rows) < 7 || !isAlone || !takesWork(rows, node) || template.volumes.length > 0) return;
+    if (!supports(rows, "successors") || !isAlone || !takesWork(rows, node) || template.volumes.length > 0) return;
     const hasSuccessor = allSuccessors(rows).some(({ replaces }) => replaces === id);
     hold(hasSuccessor, "an instance stops only when its successor has a node", () => id);
     this.#scene.count("successors");

@@ -101,7 +101,7 @@ function listBinds(conversion: Conversion): readonly Bind[] {
   );
 }
 
-const maySeed = ({ isBelowLevel7, needsCopies }: Destination): boolean => isBelowLevel7 !== true && needsCopies !== true;
+const maySeed = ({ lacksMountOptions, needsCopies }: Destination): boolean => lacksMountOptions !== true && needsCopies !== true;
 const mayMountParts = (destination: Destination): boolean => maySeed(destination) && destination.isTenant !== true;
 const hasWriter = (binds: readonly Bind[]): boolean => binds.some(({ isReadOnly }) => !isReadOnly);
 const hasNoAccessMode = ({ entry }: Bind): boolean => child(entry, "read_only") === undefined;

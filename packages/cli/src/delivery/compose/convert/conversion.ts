@@ -1,5 +1,6 @@
 /** What all parts of a conversion share. A key counts as carried over once it is taken; `reportLeftovers` names the others. */
 import { isAbsolute, relative, sep } from "node:path";
+import type { Feature } from "@aether/core/internal/kernel/features";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
@@ -42,7 +43,7 @@ export interface EmptiedFolder {
 
 /** What `aether deploy` knows of its cluster. An import knows nothing. */
 export interface ClusterNetwork {
-  readonly hasLevel7: boolean;
+  readonly supports: (feature: Feature) => boolean;
   /** The private network is. */
   readonly isEnforcing: boolean;
   /** The application's services that have a route now. */

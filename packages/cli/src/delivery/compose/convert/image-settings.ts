@@ -20,7 +20,7 @@ export const runsOwnProgram = (service: Node): boolean =>
 
 /** An image for both usual processors needs no key, and one that is built without a `platform` is built for the nodes. */
 export function convertProcessors(c: Conversion, take: Take, service: Node, isBuilt: boolean): Table {
-  if (c.network?.hasLevel7 === false) return {};
+  if (c.network?.supports("processors") === false) return {};
   const platform = take("platform");
   const written = processorOfPlatform(scalarText(platform) ?? "");
   const offered = isBuilt ? [] : (settingsOf(c, service)?.processors ?? []);

@@ -52,7 +52,10 @@ export function convertNetworks(c: Conversion, key: string, service: Node, menti
       "a local cluster has none; on others see: aether network --help",
     );
   return {
-    networks: c.network?.hasLevel7 === false ? undefined : networksOf(c.project, key).map((name) => nameOf(c.project, name)),
+    networks:
+      c.network?.supports("containerNetworks") === false
+        ? undefined
+        : networksOf(c.project, key).map((name) => nameOf(c.project, name)),
     internet: isClosed && canClose ? false : undefined,
     ...convertLookups(c, take),
   };
@@ -107,7 +110,7 @@ function noteFixedAddresses(c: Conversion, key: string, { place }: Node, mention
 
 /** `dns` and `extra_hosts`. Below feature level 7 they are not taken, and so are reported as left out. */
 function convertLookups(c: Conversion, take: Take): Table {
-  if (c.network?.hasLevel7 === false) return {};
+  if (c.network?.supports("containerNetworks") === false) return {};
   const fixed = listFixedAddresses(c.project);
   const isUsable = (address: string, { place }: Node): boolean => {
     if (address !== "node" && parseIp(address) == null) {

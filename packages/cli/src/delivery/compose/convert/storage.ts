@@ -252,7 +252,7 @@ export class Storage {
     else if (found === undefined && looksLikeFile(path))
       this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
     else if (found === undefined || found.isEmpty) {
-      shown.tmpfs.push({ path, size: "1MiB", read_only: this.#destination.isBelowLevel7 !== true || undefined });
+      shown.tmpfs.push({ path, size: "1MiB", read_only: this.#destination.lacksMountOptions !== true || undefined });
       this.#noteChange(
         mount,
         `${sourceText} has no files, so ${path} is an empty folder`,
@@ -307,7 +307,7 @@ export class Storage {
   #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {}, copiesImage }: Volume): void {
     const name = toName(title, "volume");
     const wantsFiles = copiesImage && !mount.isReadOnly && !("seed" in overrides) && !("volume" in overrides);
-    const isFilled = wantsFiles && this.#destination.isBelowLevel7 !== true;
+    const isFilled = wantsFiles && this.#destination.lacksMountOptions !== true;
     const table = { name, path: mount.path, size: assumedSize, ...(isFilled && { fill: "image" }), ...overrides };
     this.#addUse(key, { ...mount, table, isAnonymous: isAnonymous === true, fillsVolume: false });
     if (!("size" in overrides)) {

@@ -11,7 +11,7 @@ export const assumedSize = "5GiB";
 /** What is known of the cluster that is deployed to. An import knows none. */
 export interface Destination {
   readonly volumes: readonly StoredVolume[];
-  readonly isBelowLevel7?: boolean;
+  readonly lacksMountOptions?: boolean;
   readonly isTenant?: boolean;
   /** What the services and jobs run with now, by the names that the blueprint gives them. */
   readonly running?: ReadonlyMap<string, Template>;

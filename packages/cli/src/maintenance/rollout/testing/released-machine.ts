@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
@@ -39,7 +40,7 @@ export async function replaceAgent(page: Tutorial): Promise<void> {
   await page.run("aether lab power box1 on");
   await waitFor({ what: "today's agent reports", withinMs: 600_000, everyMs: 3_000 }, async () => {
     const { contact, agent } = await page.json<NodeAnswer>("aether node show lab-1");
-    return contact === "reachable" && (agent?.level ?? 0) >= 6
+    return contact === "reachable" && levelSupports(agent?.level, "rollouts")
       ? { ready: null }
       : { waiting: JSON.stringify({ contact, agent }) };
   });

@@ -1,9 +1,10 @@
 /** Decides people's requests for the backup and the restore of all volumes of an application, or of one of its services. */
 import { actorRefusal } from "../../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../../cluster/cluster/state.ts";
+import { supports } from "../../../cluster/cluster/state.ts";
 import { deploymentsOf } from "../../../delivery/deployment/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../../kernel/command.ts";
 import type { Identity } from "../../../kernel/event.ts";
+import { refuseFeature } from "../../../kernel/features.ts";
 import { sees } from "../../../kernel/tenancy.ts";
 import type { World } from "../../../kernel/world.ts";
 import { fullNameOf } from "../../../workloads/names/names.ts";
@@ -18,7 +19,7 @@ import { findJobsInTheWay } from "../decide.ts";
 import { requestRefusal } from "../request-refusals.ts";
 import { cancelAll, pass } from "./advance.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
-import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf, setLevel } from "./jobs.ts";
+import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf } from "./jobs.ts";
 import { listKnownSets, listMembers, membersMax, servicesOf, type KnownSet, type Member, type Scope } from "./scope.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
@@ -47,8 +48,7 @@ function withMembers<C extends ScopedCommand>(rule: Rule<C>) {
     const scope = scopeOf(command);
     const refusal = unknownScopeRefusal(world, context.actor, scope) ?? actorRefusal(world, context);
     if (refusal !== null) return refusal;
-    if (featureLevelOf(world) < setLevel)
-      return reject("feature_level", `this needs feature level ${setLevel}`, "see: aether cluster upgrade --help");
+    if (!supports(world, "backupSets")) return refuseFeature("backupSets", "this");
     const name = nameOf(world, scope);
     const { members, leftOut } = listMembers(world, scope);
     if (members.length > membersMax)

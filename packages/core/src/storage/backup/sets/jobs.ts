@@ -1,7 +1,8 @@
 /** The jobs of a set: their requests, and what they ask of the queue. The steps of a set are in advance.ts. */
-import { agentLevelOf } from "../../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../../cluster/cluster/state.ts";
+import { agentSupports } from "../../../cluster/agent/state.ts";
+import { supports } from "../../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
+import { levelFor } from "../../../kernel/features.ts";
 import type { World } from "../../../kernel/world.ts";
 import { isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
 import { isResponding, workloadOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
@@ -14,8 +15,6 @@ import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { membersMax, scopeOfVolume, type Member } from "./scope.ts";
-
-export const setLevel = 7;
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
 export const setIdOf = (bits: string): string => bits.slice(0, 8);
@@ -48,20 +47,20 @@ export function requestJob(
 
 /** Why no set of these volumes can be backed up now, or null. */
 export function explainUnfit(world: World, members: readonly Member[]): string | null {
-  if (featureLevelOf(world) < setLevel) return `that needs feature level ${setLevel}`;
+  if (!supports(world, "backupSets")) return `that needs feature level ${levelFor("backupSets")}`;
   if (members.length > membersMax) return `a backup has at most ${membersMax} volumes`;
   for (const { volume } of members) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return `${volume} has no data yet`;
     if (!isResponding(world, row.node)) return `${volume} is on ${row.node}, which does not answer`;
-    if (agentLevelOf(world, row.node) < setLevel) return `the agent of ${row.node} is older than 0.7.0`;
+    if (!agentSupports(world, row.node, "backupSets")) return `the agent of ${row.node} is older than 0.7.0`;
   }
   return null;
 }
 
 /** The volume may have moved since the request. An older agent would neither wait for the other jobs nor mark the backup. */
 export function findSetAgentFault(world: World, { row }: VolumeJob, node: string): string | null {
-  const isTooOld = row.set !== undefined && row.task.kind === "backup" && agentLevelOf(world, node) < setLevel;
+  const isTooOld = row.set !== undefined && row.task.kind === "backup" && !agentSupports(world, node, "backupSets");
   return isTooOld ? `the agent of ${node} is older than 0.7.0` : null;
 }
 

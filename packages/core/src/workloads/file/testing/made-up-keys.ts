@@ -17,7 +17,7 @@ Object.assign(containerKeys, {
     ...key(is.size(0), '"1GiB"', '`"0B"`', "The most swap that it may use."),
     stored: field("template.container.swapLimitBytes", optional(between(1, 2 ** 50)), { omitted: 0 }),
     tenants: operatorsOnly("a node's swap"),
-    level: 7,
+    feature: "resourceLimits",
   },
 } satisfies WorkloadKeys);
 
@@ -26,12 +26,12 @@ Object.assign(placingKeys, {
     ...key(is.truth, "true", "`false`", "Fills one node before the next."),
     stored: field("packsTightly", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 7,
+    feature: "resourceLimits",
   },
 } satisfies WorkloadKeys);
 
 const { specFeatureLevel, templateFeatureLevel } = await import("../../spec/feature-level.ts");
-const { level7Keys } = await import("../../spec/level7.ts");
+const { listFeatureUses } = await import("../../spec/feature-uses.ts");
 const { WorkloadSpec } = await import("../../spec/spec.ts");
 const { specRefusal } = await import("../../tenant/policy.ts");
 const { parseWorkloadFile } = await import("../parse.ts");
@@ -51,7 +51,11 @@ function follow(text: string) {
   return {
     spec,
     exported: writeWorkload(spec, { nameOf: ({ name }) => name }),
-    levels: { keys: level7Keys(spec), member: specFeatureLevel(spec), agent: templateFeatureLevel(spec.template) },
+    levels: {
+      keys: listFeatureUses(spec).map(({ name }) => name),
+      member: specFeatureLevel(spec),
+      agent: templateFeatureLevel(spec.template),
+    },
     tenantRefusal: specRefusal(world, { name: "ann@shop", role: "operator" }, spec)?.message ?? null,
   };
 }

@@ -102,7 +102,7 @@ const backupKeys = {
     ),
     stored: field("exclude", optional(listOf(ExcludedFolder, 32))),
     tenants: free,
-    level: 7,
+    feature: "backupTools",
   },
   before: {
     ...key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
@@ -178,25 +178,25 @@ const backupKeys = {
     ...key(is.schedule, '"0 5 * * 0"', "only by hand", "When a machine's newest backup is booted on trial, without a network."),
     stored: convertedByCode("drillSchedule", optional(Schedule)),
     tenants: free,
-    level: 7,
+    feature: "backupTools",
   },
   drill_check: {
     ...key(is.command, '"pg_isready"', "the guest agent answers", "Runs in the guest of a drill, until it exits with 0."),
     stored: field("drillCheck", optional(Words)),
     tenants: free,
-    level: 7,
+    feature: "backupTools",
   },
   drill_console: {
     ...key(is.textValue(200), '"login:"', "none", "A drill waits for this text on the serial console, and needs no guest agent."),
     stored: field("drillConsole", optional(text(200))),
     tenants: free,
-    level: 7,
+    feature: "backupTools",
   },
   drill_timeout: {
     ...key(is.duration(1_000), '"30m"', "10 minutes", "From the start of the guest. Then the drill has failed."),
     stored: field("drillTimeoutMs", optional(between(1_000, dayMs))),
     tenants: free,
-    level: 7,
+    feature: "backupTools",
   },
 } satisfies WorkloadKeys;
 
@@ -218,5 +218,5 @@ export const backupSection = {
   doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. A change restarts nothing.",
   keys: backupKeys,
   stored: convertedByCode("backup", optional(BackupPolicy)),
-  level: 4,
+  feature: "volumeBackups",
 } satisfies WorkloadSection;

@@ -72,7 +72,7 @@ const checkLink = "[check](../guides/workloads/health-checks.md)";
 export const healthSection = {
   doc: `An instance that fails this ${checkLink} is restarted. Until it passes, it is not ready.`,
   // Headers are newer than `[health]`. In `[readiness]` the level of the whole section covers them.
-  keys: { ...checkKeys, headers: { ...checkKeys.headers, level: 6, levelName: "a check with headers" } },
+  keys: { ...checkKeys, headers: { ...checkKeys.headers, feature: "readinessChecks", refusalName: "a check with headers" } },
   stored: field("template.health", optional(Check)),
 } satisfies WorkloadSection;
 
@@ -80,7 +80,7 @@ export const readinessSection = {
   doc: `An instance that fails this ${checkLink} gets no traffic, and is never restarted for it.`,
   keys: { ...checkKeys, failures: { ...checkKeys.failures, doc: "So many in a row end its traffic. One pass brings it back." } },
   stored: field("template.readiness", optional(Check)),
-  level: 6,
+  feature: "readinessChecks",
 } satisfies WorkloadSection;
 
 const roleKeys = {
@@ -102,5 +102,5 @@ export const rolesSection = {
   entriesMax: rolesMax,
   keys: roleKeys,
   stored: field("template.roles", optional(listOf(Schema.Struct(storedFields(roleKeys)), rolesMax)), { omitted: [] }),
-  level: 7,
+  feature: "peers",
 } satisfies WorkloadSection;

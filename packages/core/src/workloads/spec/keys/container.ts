@@ -40,31 +40,31 @@ export const containerKeys = {
     ),
     stored: field("template.container.args", optional(Words), { omitted: [] }),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   working_dir: {
     ...key(is.path, '"/srv/app"', "the image's own", "Where it starts. The folder must exist."),
     stored: field("template.container.workingDir", optional(Path)),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   read_only_root: {
     ...key(is.truth, "true", "`false`", "It can write only to volumes, mounts, tmpfs, /tmp, /var/tmp and /run."),
     stored: field("template.container.readOnlyRoot", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   capabilities: {
     ...key(capabilities(Capability), '["NET_ADMIN"]', "the usual ones", "Further capabilities of Linux."),
     stored: field("template.container.capabilities", optional(listOf(Capability, 48)), { omitted: [] }),
     tenants: withinPolicy(),
-    level: 6,
+    feature: "containerSettings",
   },
   drop_capabilities: {
     ...key(capabilities(DroppedCapability), '["ALL"]', "none", "Taken away before `capabilities` are added."),
     stored: field("template.container.dropCapabilities", optional(listOf(DroppedCapability, 48)), { omitted: [] }),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   sysctls: {
     ...key(
@@ -75,7 +75,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.sysctls", optional(Schema.Record(Schema.String, SysctlValue)), { omitted: {} }),
     tenants: withinPolicy(),
-    level: 6,
+    feature: "containerSettings",
   },
   require_volumes: {
     ...key(
@@ -86,19 +86,19 @@ export const containerKeys = {
     ),
     stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   privileged: {
     ...key(is.truth, "true", "`false`", `It has all capabilities and all devices of its node. ${needsGrant}`),
     stored: field("template.container.privileged", optional(Schema.Literal(true)), { omitted: false }),
     tenants: operatorsOnly("a privileged container"),
-    level: 7,
+    feature: "hostAccess",
   },
   host_network: {
     ...key(is.truth, "true", "`false`", `It has its node's network, as a process has. ${needsGrant}`),
     stored: field("template.container.hostNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: operatorsOnly("a node's network"),
-    level: 7,
+    feature: "hostAccess",
   },
   engine_socket: {
     ...key(
@@ -109,7 +109,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.engineSocket", optional(Path)),
     tenants: operatorsOnly("the socket of a node's container engine"),
-    level: 7,
+    feature: "hostAccess",
   },
   /** A group belongs to one tenant. Containers join and leave it without a restart of the others. */
   peer_group: {
@@ -121,7 +121,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.peerGroup", optional(PeerGroup)),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   peer_names: {
     ...key(
@@ -132,7 +132,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.peerNames", optional(listOf(HostName, 16)), { omitted: [] }),
     tenants: free,
-    level: 6,
+    feature: "containerSettings",
   },
   /** An empty list is stored, because it means something: it is on no network. */
   networks: {
@@ -144,7 +144,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.networks", optional(listOf(PeerGroup, networksMax))),
     tenants: free,
-    level: 7,
+    feature: "containerNetworks",
   },
   extra_hosts: {
     ...key(
@@ -155,7 +155,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.extraHosts", optional(Schema.Record(Schema.String, ExtraHost)), { omitted: {} }),
     tenants: free,
-    level: 7,
+    feature: "containerNetworks",
   },
   nameservers: {
     ...key(
@@ -166,7 +166,7 @@ export const containerKeys = {
     ),
     stored: field("template.container.nameservers", optional(listOf(IpText, 3)), { omitted: [] }),
     tenants: free,
-    level: 7,
+    feature: "containerNetworks",
   },
 } satisfies WorkloadKeys;
 
@@ -232,7 +232,7 @@ const tmpfsKeys = {
     ...key(is.truth, "true", "`false`", "Refuses writes, so the folder stays empty."),
     stored: field("readOnly", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 7,
+    feature: "mountOptions",
   },
 } satisfies WorkloadKeys;
 
@@ -266,23 +266,23 @@ export const containerSections = {
     entriesMax: 16,
     keys: assetKeys,
     stored: field("template.container.assets", optional(listOf(Schema.Struct(storedFields(assetKeys)), 16)), { omitted: [] }),
-    level: 6,
-    levelName: "assets",
+    feature: "containerSettings",
+    refusalName: "assets",
   } satisfies WorkloadSection,
   tmpfs: {
     doc: "Folders of a container in memory, empty at each start. What they hold counts against `memory`.",
     entriesMax: 16,
     keys: tmpfsKeys,
     stored: field("template.container.tmpfs", optional(listOf(Schema.Struct(storedFields(tmpfsKeys)), 16)), { omitted: [] }),
-    level: 6,
-    levelName: "tmpfs",
+    feature: "containerSettings",
+    refusalName: "tmpfs",
   } satisfies WorkloadSection,
   devices: {
     doc: "Devices of the node, shown in a container. Only nodes that have the device bid.",
     entriesMax: 16,
     keys: deviceKeys,
     stored: field("template.container.devices", optional(listOf(Schema.Struct(storedFields(deviceKeys)), 16)), { omitted: [] }),
-    level: 6,
-    levelName: "devices",
+    feature: "containerSettings",
+    refusalName: "devices",
   } satisfies WorkloadSection,
 };

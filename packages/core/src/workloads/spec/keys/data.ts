@@ -95,7 +95,7 @@ const volumeKeys = {
     ),
     stored: field("fill", optional(Schema.Literal("image"))),
     tenants: free,
-    level: 7,
+    feature: "mountOptions",
   },
   seed: {
     ...key(
@@ -106,7 +106,7 @@ const volumeKeys = {
     ),
     stored: pinnedField("seed", optional(ArtifactFile)),
     tenants: free,
-    level: 7,
+    feature: "mountOptions",
   },
   size: {
     ...key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
@@ -132,7 +132,7 @@ const volumeKeys = {
     ),
     stored: field("location", optional(VolumeLocation)),
     tenants: operatorsByRule(),
-    level: 4,
+    feature: "volumeSettings",
   },
   options: {
     ...key(is.value(MountOptions, "mount options, with commas between them"), '"vers=4.2"', "none", "For `nfs`: see nfs(5)."),
@@ -148,13 +148,13 @@ const volumeKeys = {
     ),
     stored: field("from", optional(VolumeSource)),
     tenants: free,
-    level: 4,
+    feature: "volumeSettings",
   },
   volume: {
     ...key(is.name, '"scratch"', "the instance's own", "A volume of `aether volume create`. Repeat its size and driver."),
     stored: field("volume", optional(Name)),
     tenants: free,
-    level: 6,
+    feature: "standaloneVolumes",
   },
   access: {
     ...key(is.choice("read-write", "read-only"), '"read-only"', '`"read-write"`', "A volume has one writer at a time."),
@@ -164,19 +164,19 @@ const volumeKeys = {
       toFile: () => "read-only",
     }),
     tenants: free,
-    level: 4,
+    feature: "volumeSettings",
   },
   owner: {
     ...key(is.user, '"postgres"', "the instance's user", "Who owns its top folder."),
     stored: field("owner", optional(User)),
     tenants: free,
-    level: 4,
+    feature: "volumeSettings",
   },
   mode: {
     ...key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
     stored: field("mode", optional(Permissions)),
     tenants: free,
-    level: 4,
+    feature: "volumeSettings",
   },
   replicate_every: {
     ...key(is.duration(1_000), '"5m"', "never; 5m with one of the next two keys", "How often it is copied to a second node."),
@@ -272,7 +272,7 @@ export const volumeMountsSection = {
   stored: field("template.container.volumeMounts", optional(listOf(Schema.Struct(storedFields(volumeMountKeys)), 32)), {
     omitted: [],
   }),
-  level: 7,
+  feature: "mountOptions",
 } satisfies WorkloadSection;
 
 const noMounts = operatorsOnly("mounts of a node's folders");

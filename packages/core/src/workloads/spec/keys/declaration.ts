@@ -5,6 +5,7 @@
  */
 import * as Schema from "effect/Schema";
 import type { KeyText } from "../../../config/toml/keys.ts";
+import type { Feature } from "../../../kernel/features.ts";
 import type { Value } from "./values.ts";
 
 /** A key as the reader and the reference page need it. The keys of a blueprint have only this part. */
@@ -25,13 +26,12 @@ export interface Section {
 interface Storing {
   readonly stored: StoredField | typeof notStored;
   /**
-   * The feature level that added the field; absent for the fields of the first release. A cluster below it refuses a spec that has the
-   * field, because an older member would drop it without a word. For a field of the template, the agent must have the level too.
-   * Level 4 is closed: its refusals are worded one by one. A new level needs its refusal in workload/decide.ts.
+   * The feature that added the field; absent for the fields of the first release. A cluster without it refuses a spec that has the
+   * field, because an older member would drop it without a word. For a field of the template, the agent must have the feature too.
    */
-  readonly level?: 4 | 6 | 7;
+  readonly feature?: Feature;
   /** What a refusal for the level calls the key, if not by its name. Agents are sent this text too. */
-  readonly levelName?: string;
+  readonly refusalName?: string;
 }
 
 export interface WorkloadKey extends Key, Storing {

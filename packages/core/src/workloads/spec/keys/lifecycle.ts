@@ -24,7 +24,7 @@ export const initSection = {
   doc: "A step [before the command](#a-step-before-the-command), with the same user, folder and variables.",
   keys: initKeys,
   stored: field("template.init", optional(Schema.Struct(storedFields(initKeys)))),
-  level: 6,
+  feature: "startOrder",
 } satisfies WorkloadSection;
 
 const RestartWhen = Schema.Literals(["always", "on-failure", "never"]);
@@ -96,13 +96,13 @@ const stopKeys = {
     ),
     stored: field("before", optional(Words)),
     tenants: free,
-    level: 7,
+    feature: "stopOptions",
   },
   hook_timeout: {
     ...key(is.duration(100, 3_600_000), '"2m"', "30 s", "Then the hook is killed, and the stop goes on."),
     stored: field("hookTimeoutMs", optional(between(100, 3_600_000))),
     tenants: free,
-    level: 7,
+    feature: "stopOptions",
   },
 } satisfies WorkloadKeys;
 

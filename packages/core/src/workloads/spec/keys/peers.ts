@@ -50,5 +50,5 @@ export const peersSection = {
   doc: "The instances form a group: see [clustered software](../guides/delivery/clustered-software.md). The section may be empty.",
   keys: peersKeys,
   stored: field("template.peers", optional(Schema.Struct(storedFields(peersKeys)))),
-  level: 7,
+  feature: "peers",
 } satisfies WorkloadSection;

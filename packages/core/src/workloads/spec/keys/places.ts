@@ -12,9 +12,7 @@ export interface PlacedKey {
   readonly name: string;
   readonly filePath: readonly string[];
   readonly storedPath: readonly string[];
-  /** Agents are sent the template, and nothing else of a spec. */
-  readonly isInTemplate: boolean;
-  readonly level: WorkloadKey["level"];
+  readonly feature: WorkloadKey["feature"];
   /** Undefined for a section, whose keys say it. */
   readonly tenants: TenantAccess | undefined;
 }
@@ -23,8 +21,6 @@ export const placedKeys: readonly PlacedKey[] = placeKeys(rootKeys, [], []);
 
 /** Whether the spec has the key's field; for a key of a list, in any entry. For a key of the template, `{ template }` is enough. */
 export const isSet = ({ storedPath }: PlacedKey, spec: object): boolean => hasValueAt(spec, storedPath, 0);
-
-export const keysOfLevel = (level: number): readonly PlacedKey[] => placedKeys.filter((key) => key.level === level);
 
 function hasValueAt(value: unknown, path: readonly string[], depth: number): boolean {
   if (value === undefined) return false;
@@ -36,13 +32,13 @@ function hasValueAt(value: unknown, path: readonly string[], depth: number): boo
 
 function placeKeys(keys: Declarations, fileTable: readonly string[], storedStruct: readonly string[]): readonly PlacedKey[] {
   return Object.entries(keys).flatMap(([key, declaration]) => {
-    const { stored, level, levelName } = declaration;
+    const { stored, feature, refusalName } = declaration;
     if (stored === null) return [];
     const filePath = [...fileTable, key];
     const storedPath = [...storedStruct, ...stored.steps];
-    const place = { filePath, storedPath, isInTemplate: storedPath[0] === "template", level };
+    const place = { filePath, storedPath, feature };
     if ("keys" in declaration) return placeSection(declaration, stored, place);
-    const name = levelName ?? filePath.filter((step) => step !== anyEntry).join(".");
+    const name = refusalName ?? filePath.filter((step) => step !== anyEntry).join(".");
     return [{ ...place, name, tenants: declaration.tenants }];
   });
 }
@@ -54,5 +50,5 @@ function placeSection(section: WorkloadSection, stored: StoredField, place: Omit
   // A merged section has no field of its own: the struct may exist without it.
   if (stored.source === "merge") return keys;
   const header = isList ? `[[${place.filePath[0]}]]` : `[${place.filePath[0]}]`;
-  return [{ ...place, name: section.levelName ?? header, tenants: undefined }, ...keys];
+  return [{ ...place, name: section.refusalName ?? header, tenants: undefined }, ...keys];
 }

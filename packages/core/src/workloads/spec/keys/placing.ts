@@ -81,7 +81,7 @@ const portKeys = {
     ),
     stored: field("service", optional(PortNumber)),
     tenants: free,
-    level: 6,
+    feature: "serviceAddresses",
   },
   private: {
     ...key(
@@ -92,13 +92,13 @@ const portKeys = {
     ),
     stored: field("private", optional(Schema.Boolean)),
     tenants: free,
-    level: 7,
+    feature: "privatePorts",
   },
   through: {
     ...key(port, "20000", "one port", "Publishes a container's ports from `host` to this one, each under its own number."),
     stored: field("through", optional(PortNumber)),
     tenants: operatorsOnly("a range of ports"),
-    level: 7,
+    feature: "portRanges",
   },
   metrics: {
     ...key(
@@ -109,7 +109,7 @@ const portKeys = {
     ),
     stored: field("metrics", optional(MetricsPath)),
     tenants: free,
-    level: 7,
+    feature: "workloadMetrics",
   },
 } satisfies WorkloadKeys;
 

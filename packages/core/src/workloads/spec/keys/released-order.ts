@@ -52,7 +52,7 @@ export const containerRefusalOrder = names(
 );
 
 /** What a template may use of feature level 6, as refusals and the needs of a bid list it. */
-export const level6Order = [
+export const featureUseOrder = [
   "a folder or archive to unpack",
   "[init]",
   "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}",

@@ -96,8 +96,8 @@ export const runKeys = {
     ),
     stored: field("template.unpack", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 6,
-    levelName: "a folder or archive to unpack",
+    feature: "unpackedArtifacts",
+    refusalName: "a folder or archive to unpack",
   },
   /** The stored image is an artifact (an OCI archive or a disk image), or "host/repository@sha256:…". */
   image: {
@@ -114,7 +114,7 @@ export const runKeys = {
     ),
     stored: field("template.processors", optional(listOf(Processor, 16)), { omitted: [] }),
     tenants: free,
-    level: 7,
+    feature: "processors",
   },
   cpu: {
     ...key(is.cores, "2", "`0.5`; 1 for a vm", "Cores reserved for each instance. Without `cpu_limit` also its limit."),
@@ -135,7 +135,7 @@ export const runKeys = {
     ...key(is.orNone(is.cores), "4", "as `cpu`", "The most cores that it may use while they are idle. Not for a vm or a tenant."),
     stored: field("template.cpuLimitMillis", optional(between(0, 10_000_000))),
     tenants: operatorsOnly("cpu_limit, which no quota counts"),
-    level: 7,
+    feature: "resourceLimits",
   },
   memory_limit: {
     ...key(
@@ -146,7 +146,7 @@ export const runKeys = {
     ),
     stored: field("template.memoryLimitBytes", optional(Bytes)),
     tenants: operatorsOnly("memory_limit, which no quota counts"),
-    level: 7,
+    feature: "resourceLimits",
   },
   disk: {
     ...key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),
@@ -173,7 +173,7 @@ export const runKeys = {
     ...key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
     stored: field("template.timeoutMs", optional(between(1_000, 14 * dayMs))),
     tenants: free,
-    level: 6,
+    feature: "jobTimeouts",
   },
   singleton: {
     ...key(is.truth, "true", "`false`", "Never runs twice at a time."),
@@ -190,7 +190,7 @@ export const runKeys = {
     ),
     stored: field("template.whenCutOff", optional(Schema.Literals(["stop", "run"]))),
     tenants: withinPolicy('as "run" needs the grant of stay'),
-    level: 6,
+    feature: "cutOffPolicy",
   },
   stay: {
     ...key(
@@ -212,7 +212,7 @@ export const runKeys = {
     ),
     stored: field("template.uses", optional(ServiceNames), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
-    level: 4,
+    feature: "names",
   },
   /** An empty list is stored, because it means something: a start waits for no service. */
   wait_for: {
@@ -225,7 +225,7 @@ export const runKeys = {
     ),
     stored: field("template.waitFor", optional(ServiceNames), { toStored: withoutRepeats }),
     tenants: free,
-    level: 6,
+    feature: "startOrder",
   },
   host_aliases: {
     ...key(
@@ -236,7 +236,7 @@ export const runKeys = {
     ),
     stored: field("template.hostAliases", optional(Schema.Record(Schema.String, UsedId)), { omitted: {} }),
     tenants: free,
-    level: 6,
+    feature: "serviceAddresses",
   },
   dns: {
     ...key(
@@ -247,7 +247,7 @@ export const runKeys = {
     ),
     stored: field("template.dns", optional(Schema.Literal(false)), { omitted: true }),
     tenants: free,
-    level: 4,
+    feature: "names",
   },
   own_network: {
     ...key(
@@ -258,13 +258,13 @@ export const runKeys = {
     ),
     stored: field("template.ownNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 7,
+    feature: "privateNetwork",
   },
   internet: {
     ...key(is.truth, "false", "`true`", "Whether it reaches anything outside the private network. False implies `own_network`."),
     stored: field("template.internet", optional(Schema.Literal(false)), { omitted: true }),
     tenants: free,
-    level: 7,
+    feature: "privateNetwork",
   },
   scrapes_metrics: {
     ...key(
@@ -275,7 +275,7 @@ export const runKeys = {
     ),
     stored: field("template.scrapesMetrics", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    level: 7,
+    feature: "privateNetwork",
   },
   /** It is outside the template, so that a change replaces no instance. */
   shared_with: {
@@ -287,7 +287,7 @@ export const runKeys = {
     ),
     stored: field("sharedWith", optional(listOf(Name, 64)), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
-    level: 7,
+    feature: "privateNetwork",
   },
   environment: {
     ...key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables."),
@@ -310,7 +310,7 @@ export const runKeys = {
     ),
     stored: field("onSecretChange", optional(SecretReaction)),
     tenants: free,
-    level: 4,
+    feature: "secrets",
   },
   labels: {
     ...key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),

@@ -10,6 +10,7 @@ import type { SideReading } from "@aether/core/internal/delivery/routing/traffic
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
@@ -107,7 +108,7 @@ export class NodeNames {
 
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
     this.#leaseUntil = leaseUntil;
-    this.#hasAddresses = (view.level ?? 0) >= 6;
+    this.#hasAddresses = levelSupports(view.level, "serviceAddresses");
     const before = this.#view;
     if (view === before) return;
     this.#view = view;

@@ -3,6 +3,7 @@
  * Answers that are slow to get are cached.
  */
 import { stat } from "node:fs/promises";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { uncheckedLack, uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
@@ -113,9 +114,9 @@ async function probeWithoutTrial(
 ): Promise<Lack> {
   const [, kind = "", what = ""] = /^([^:]*):(.*)$/s.exec(need) ?? [];
   const [first = "", second = ""] = what.split(/[:/]/);
+  const neededLevel = /^level-(\d+)$/.exec(kind)?.[1];
+  if (neededLevel !== undefined && Number(neededLevel) <= agentFeatureLevel) return null;
   switch (kind) {
-    case "level-6":
-    case "level-7":
     case "capability":
       return null;
     case "host-access":

@@ -1,4 +1,5 @@
 /** Stands in for {@link Migrations} until the node has a QEMU machine or a migration, so that other agents load none of it. */
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
@@ -46,7 +47,7 @@ export class LazyMigrations {
   tasksChanged(): void {
     if (this.#orders === undefined) return;
     this.#migrations?.obey(this.#orders);
-    if (this.#loading !== undefined || (this.#orders.view.level ?? 0) < 6) return;
+    if (this.#loading !== undefined || !levelSupports(this.#orders.view.level, "liveMigration")) return;
     if (this.#adjusted?.hasMigrations === true || this.#ports.tasks().some(({ template }) => template.vm?.engine === "qemu"))
       this.#loading = this.#load();
   }

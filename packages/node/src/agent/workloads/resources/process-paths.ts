@@ -15,8 +15,8 @@ export async function withStablePaths(task: Task, view: View, earlier: readonly 
   const hasNamespace = task.account !== undefined || task.isOpen === true;
   const wantsMount = mountsApplicationVolume(template) || hasMovedVolume(task, known);
   if (hasNamespace || (wantsMount && (await canMount()))) {
-    const isBelowLevel7 = (id: string): boolean => volumesInView.get(view, id)?.processPaths === undefined;
-    const mayMeetOlderAgent = template.volumes.some((entry) => isBelowLevel7(volumeIdOf(workload, slot, entry)));
+    const lacksRecordedPaths = (id: string): boolean => volumesInView.get(view, id)?.processPaths === undefined;
+    const mayMeetOlderAgent = template.volumes.some((entry) => lacksRecordedPaths(volumeIdOf(workload, slot, entry)));
     const paths = { ...chooseMountedPaths(task, known), mayMeetOlderAgent };
     return { ...task, ...(task.account === undefined && { isOpen: true }), paths };
   }

@@ -1,4 +1,5 @@
 /** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
@@ -172,7 +173,7 @@ export class Supervisor implements Work {
 
   /** A member below level 7 would refuse the whole receipt. */
   #lastLines({ lastLines = [] }: TaskRecord): { readonly lastLines?: readonly string[] } {
-    return lastLines.length > 0 && (this.#orders?.view.level ?? 0) >= 7 ? { lastLines } : {};
+    return lastLines.length > 0 && levelSupports(this.#orders?.view.level, "lastLines") ? { lastLines } : {};
   }
 
   #withPreload(id: string, report: PlacementReport): PlacementReport {

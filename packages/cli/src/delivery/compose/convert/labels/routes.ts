@@ -51,8 +51,8 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too.
     return toRoute(route, name === ports[0]?.["name"] ? undefined : name);
   });
-  const needsLevel7 = resolved.some(({ isHttpsPort }) => isHttpsPort) || routes.some((route) => route["to"] !== undefined);
-  if (needsLevel7 && c.network?.hasLevel7 === false) {
+  const usesRouteControls = resolved.some(({ isHttpsPort }) => isHttpsPort) || routes.some((route) => route["to"] !== undefined);
+  if (usesRouteControls && c.network?.supports("routeControls") === false) {
     c.note(
       "changed",
       place,

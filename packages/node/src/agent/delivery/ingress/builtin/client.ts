@@ -1,6 +1,7 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
-import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
+import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
+import { listRouteOptions } from "@aether/core/internal/delivery/routing/features";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
@@ -36,11 +37,11 @@ export class BuiltinProxy implements ProxyProgram {
   async isOutdated(table: ProxyTable): Promise<boolean> {
     if (table.settings.proxyProtocol === true) return true;
     const level = levelOf(table);
-    return level >= 6 && (await this.#readLevel()) < level;
+    return levelSupports(level, "routeOptions") && (await this.#readLevel()) < level;
   }
 
   /** A source address is no reason for a restart, which would lose requests. The kernel gives an older proxy that address. */
-  bindsSource = async (): Promise<boolean> => (await this.#readLevel()) >= 7;
+  bindsSource = async (): Promise<boolean> => levelSupports(await this.#readLevel(), "privateNetwork");
 
   async #readLevel(): Promise<number> {
     const reply = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify({ t: "level" } satisfies Order));
@@ -60,6 +61,7 @@ export class BuiltinProxy implements ProxyProgram {
 
 function levelOf({ settings, routings, gates }: ProxyTable): number {
   const all = Object.values(routings);
-  if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return 7;
-  return level6Flags(settings).length > 0 || all.some((one) => level6RouteKeys(one).length > 0) ? 6 : 5;
+  if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return levelFor("routeControls");
+  if (listEntranceOptions(settings).length > 0) return levelFor("entranceOptions");
+  return levelFor(all.some((one) => listRouteOptions(one).length > 0) ? "routeOptions" : "entrances");
 }
