@@ -74,7 +74,7 @@ export function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: s
 /**
  * Chooses what restic reads, in this order:
  * 1. A volume that lies in files and belongs to a running QEMU machine: a copy of one moment, which QEMU makes. The policy has no say.
- * 2. A folder that nothing writes to: its files.
+ * 2. A folder that nothing writes to: its files, unless they must be of the same moment as the other volumes of a set.
  * 3. The folder of a process or container, unless the policy asks for a snapshot: its live files.
  * 4. All else: a snapshot of the driver. For a folder, also a Firecracker machine's, that is a copy made in a pause.
  */
@@ -84,7 +84,8 @@ async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promi
   if (writer?.template.vm?.engine === "qemu" && (isFolderDriver || job.order.driver === "qcow2"))
     return withMachineCopy(job, writer, (copy) => store(job, restic, { disk: copy, consistency: "snapshot", rereadsAll: true }));
   const mayReadLive = job.order.policy.method !== "snapshot" && writer?.template.kind !== "vm";
-  if (isFolderDriver && (writer === undefined || mayReadLive)) return storeInPlace(job, driver, restic);
+  const isInStep = job.order.set?.inStep === true;
+  if (isFolderDriver && !isInStep && (writer === undefined || mayReadLive)) return storeInPlace(job, driver, restic);
   return storeSnapshot(job, driver, restic);
 }
 

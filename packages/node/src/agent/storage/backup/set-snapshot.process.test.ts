@@ -22,14 +22,14 @@ const names = ["left", "middle", "right"];
 const patiently = { timeout: 60_000, interval: 20 };
 const set = { id: "5f3a9c1e", instances: 1, inStep: true, application: "shop" };
 
-async function startNode(maxPauseMs: number) {
+async function startNode(maxPauseMs: number, mounted = names) {
   const folder = fs.mkdtempSync(join(tmpdir(), "aether-set-"));
   for (const name of names) fs.mkdirSync(join(folder, "volumes", `db.0.${name}`), { recursive: true });
   const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
   makeQuickRepository(repository.location, "password");
   const policy = { ...defaultBackupPolicy, repository, method: "snapshot", maxPauseMs, keep: { last: 1 } } as const;
   const writer = spawn("sleep", ["600"], { detached: true, stdio: "ignore" });
-  const volumes = names.map((name) => ({ name, path: name, sizeBytes: 1, driver: "folder" }) as const);
+  const volumes = mounted.map((name) => ({ name, path: name, sizeBytes: 1, driver: "folder" }) as const);
   const jobs = await VolumeJobs.open({
     folder: new AgentFolder(folder, { writeDurably: fs.promises.writeFile } as unknown as AgentDisk),
     log: { info: () => undefined, warn: () => undefined },
@@ -97,6 +97,17 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
     await node.end();
     expect(await listSets("00000002", { keptSets: [set.id] })).toEqual([set, undefined]);
     expect(await listSets("00000003", {})).toEqual([undefined]);
+  });
+
+  it("pass both steps also where no instance has the volume", async () => {
+    const node = await startNode(60_000, ["left"]);
+    node.pass();
+    await node.reach("prepared");
+    node.pass("prepared");
+    await node.reach("captured");
+    node.pass("captured");
+    const outcomes = await node.end();
+    expect(outcomes.map(({ backup }) => backup?.consistency)).toEqual(["frozen", "stopped", "stopped"]);
   });
 
   it("let the instance go on, and fail, if the leader is not heard within max_pause", async () => {

@@ -21,6 +21,7 @@ export async function takeSnapshotInStep(job: Job, name: string): Promise<Consis
   const { volume } = job.order;
   const isCopied = driver instanceof FolderContent;
   await driver.deleteSnapshot(volume, name);
+  if (isCopied && job.writer() === undefined) return copyAtRest(job, driver, name);
   await betweenHooks(job, async () => {
     if (sharesFileTimes(job)) await flushVolume(job);
     await job.awaitStep("prepared", job.signal);
@@ -32,6 +33,21 @@ export async function takeSnapshotInStep(job: Job, name: string): Promise<Consis
     );
   });
   return job.writer() === undefined ? "stopped" : "frozen";
+}
+
+/** The copy is made before the other volumes' writers are paused, so its size costs them nothing. It is of their moment unless a writer comes. */
+async function copyAtRest(job: Job, driver: FolderContent, name: string): Promise<Consistency> {
+  const stopWatching = job.restartOnWriter();
+  try {
+    job.say({ step: "taking a snapshot" });
+    await driver.takeSnapshot(job.order.volume, name, job.withRoom);
+    await job.awaitStep("prepared", job.signal);
+    await job.awaitStep("captured", job.signal);
+  } finally {
+    stopWatching();
+  }
+  await job.refuseIfMoved();
+  return "stopped";
 }
 
 async function capture(job: Job, take: Work): Promise<void> {
