@@ -9,7 +9,8 @@ import { suites } from "./table.ts";
 export const root = resolve(import.meta.dirname, "../..");
 export const recordPath = "scripts/suites/record.json";
 
-export const isWithin = (file: string, path: string): boolean => file === path || file.startsWith(`${path}/`);
+export const isWithin = (file: string, path: string): boolean =>
+  file.startsWith(path) && (file.length === path.length || file[path.length] === "/");
 export const kindOf = (file: string): "unit" | "process" => (file.endsWith(".process.test.ts") ? "process" : "unit");
 export const isTest = (file: string): boolean => file.endsWith(".test.ts") && !isWithin(file, "fixtures");
 
@@ -34,8 +35,10 @@ export function findOwners(file: string, table = suites): readonly Suite[] {
   return table.filter((_, at) => lengths[at] === longest);
 }
 
-export const listTests = (suite: Suite, files: readonly string[], table = suites): readonly string[] =>
-  files.filter((file) => isTest(file) && findOwners(file, table)[0] === suite);
+export function listTests(suite: Suite, files: readonly string[], table = suites): readonly string[] {
+  const named = files.filter((file) => isTest(file) && suite[kindOf(file)]?.some((path) => isWithin(file, path)));
+  return named.filter((file) => findOwners(file, table)[0] === suite);
+}
 
 /** The checkout at one moment, without the record, which cannot hold its own hash. */
 export interface Tree {
