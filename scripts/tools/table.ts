@@ -35,6 +35,7 @@ export const tools: readonly Tool[] = [
   { for: "the packages of role bundles", bare: ["gpg", "gpg-agent"] },
   { for: "the scripts that cloud machines boot with", bare: ["shellcheck", "wget"] },
   { for: "the manual as a site", conda: "mdbook", folder: "aether-mdbook", path: ["bin"] },
+  { for: "the workflows", conda: "actionlint", folder: "aether-actionlint", path: ["bin"] },
   { for: "completions", apt: ["zsh"] },
   { for: "the dashboard and the deploy trial", apt: ["chromium"] },
   { for: "the dashboard in a second browser", bare: ["firefox-esr"] },
