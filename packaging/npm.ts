@@ -10,7 +10,12 @@ export function packNpmPackage(root: string, out: string): void {
   const copy = mkdtempSync(join(tmpdir(), "aether-npm-"));
   try {
     for (const name of packageFiles) cpSync(join(root, "packages/cli", name), join(copy, name), { recursive: true });
-    const { scripts: _scripts, exports, ...manifest } = JSON.parse(readFileSync(join(copy, "package.json"), "utf8"));
+    const {
+      scripts: _scripts,
+      devDependencies: _bundled,
+      exports,
+      ...manifest
+    } = JSON.parse(readFileSync(join(copy, "package.json"), "utf8"));
     const shipped = { ...manifest, exports: { "./client": exports["./client"], "./package.json": "./package.json" } };
     writeFileSync(join(copy, "package.json"), `${JSON.stringify(shipped, null, 2)}\n`);
     writeFileSync(join(copy, "CONTENTS"), listContents(copy, packageFiles));

@@ -1,13 +1,14 @@
-/** The entry of `npm test` and `npm run test:…`: installs the packages, then goes on with a node that runs TypeScript. */
+/** The entry of `npm test`, `npm run check` and `npm run test:…`: installs the packages, then goes on with a node that runs TypeScript. */
 import { install, run } from "./install.js";
 
 const [mode = "quick", ...rest] = process.argv.slice(2);
-const vitest = ["node_modules/vitest/vitest.mjs", "run"];
+const vitest = "node_modules/vitest/vitest.mjs";
 
 install();
 // The type check reads them.
 run("writing the stubs of released modules", ["packages/compat/src/stubs.ts"]);
 if (mode === "tools") run("installing the tools", ["scripts/tools/install.ts"]);
+else if (mode === "watch") run("the tests", [vitest, "watch", "--project", "unit", ...rest]);
 else if (mode === "merge") run("merging the results", ["scripts/suites/merge.ts", ...rest]);
-else if (mode === "quick" && rest.length > 0) run("the tests", [...vitest, ...rest]);
+else if (mode === "quick" && rest.length > 0) run("the tests", [vitest, "run", ...rest]);
 else run("the tests", ["scripts/suites/main.ts", mode, ...rest]);

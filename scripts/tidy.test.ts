@@ -2,13 +2,14 @@
  * The tree tidies itself: what a reviewer would say every time is said here once.
  */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { isCode, listImports } from "./check/imports.ts";
 import { listFiles, root } from "./suites/tree.ts";
 
 const tracked = listFiles();
 const text = (file: string): string => readFileSync(join(root, file), "utf8");
-const code = tracked.filter((file) => /\.(tsx?|js|mjs)$/.test(file) && !file.startsWith("fixtures/"));
+const code = tracked.filter(isCode);
 
 describe("the tree", () => {
   it("has no file with a name that says nothing", () => {
@@ -29,18 +30,6 @@ describe("the tree", () => {
     expect(long).toEqual([]);
   });
 
-  it("leaves no note to self behind", () => {
-    const note = /\b(TODO|FIXME|XXX|HACK)\b/;
-    expect(code.filter((file) => file !== "scripts/tidy.test.ts" && note.test(text(file)))).toEqual([]);
-  });
-
-  it("focuses or postpones no test silently", () => {
-    const focused = /\b(it|test|describe)\.(only|todo)\(|\bxit\(/;
-    expect(
-      code.filter((file) => file.endsWith(".test.ts") && file !== "scripts/tidy.test.ts" && focused.test(text(file))),
-    ).toEqual([]);
-  });
-
   it("holds no file over 1 MiB", () => {
     // The API's document is generated, and grows with each route.
     const written = tracked.filter((file) => file !== "fixtures/api/openapi.json");
@@ -54,20 +43,6 @@ describe("the tree", () => {
 });
 
 describe("source files", () => {
-  /** Everything a file names in an import, resolved to a path in the tree. */
-  const importsOf = (file: string): string[] => {
-    const specifiers = [...text(file).matchAll(/(?:from|import)\s*\(?\s*["']([^"']+)["']/g)].map((match) => match[1] ?? "");
-    // Files that are run rather than imported: `join(import.meta.dirname, "testing/idle…")`.
-    const run = [...text(file).matchAll(/(?:import\.meta\.dirname,|new URL\()\s*["'`]([^"'`]+\.ts)["'`]/g)];
-    const paths = run.map((match) => `./${match[1] ?? ""}`);
-    return [...specifiers, ...paths].flatMap((specifier) => {
-      const ours = /^@aether\/([a-z-]+)\/internal\/(.+)$/.exec(specifier);
-      if (ours !== null) return [`packages/${ours[1]}/src/${ours[2]}.ts`];
-      if (specifier.startsWith(".")) return [join(dirname(file), specifier)];
-      return [];
-    });
-  };
-
   it("are all reached from a command, a bench, a test or the build", () => {
     const roots = code.filter(
       (file) =>
@@ -95,7 +70,7 @@ describe("source files", () => {
     const live = new Set(roots);
     const queue = [...roots];
     for (let next = queue.pop(); next !== undefined; next = queue.pop()) {
-      for (const target of importsOf(next)) {
+      for (const target of listImports(next)) {
         if (!live.has(target)) {
           live.add(target);
           queue.push(target);
@@ -107,7 +82,7 @@ describe("source files", () => {
 
   it("import only what exists", () => {
     const missing = code.flatMap((file) =>
-      importsOf(file)
+      listImports(file)
         .filter((target) => /\.(ts|js|json)$/.test(target) && !target.startsWith("..") && !existsSync(join(root, target)))
         .map((target) => `${file} -> ${target}`),
     );
@@ -120,11 +95,18 @@ describe("dependencies", () => {
   const manifestOf = (file: string): Partial<Record<Kind, Record<string, string>>> & { readonly version?: string } =>
     JSON.parse(text(file));
   const manifests = tracked.filter((file) => /^(packages\/[a-z]+\/)?package\.json$/.test(file));
-  const names = manifests
+  const libraries = manifests
     .map(manifestOf)
     .flatMap((manifest) =>
-      [manifest.dependencies, manifest.devDependencies, manifest.optionalDependencies].flatMap((set) => Object.keys(set ?? {})),
-    );
+      Object.entries({ ...manifest.dependencies, ...manifest.devDependencies, ...manifest.optionalDependencies }),
+    )
+    .filter(([name]) => !name.startsWith("@aether/"));
+  const versionByName = new Map(libraries);
+  const names = [...versionByName.keys()];
+
+  it("have one version in all packages, so that a bundle holds each once", () => {
+    expect(libraries.filter(([name, version]) => version !== versionByName.get(name))).toEqual([]);
+  });
 
   it("each have a line in docs/dependencies.md", () => {
     const page = text("docs/dependencies.md");
@@ -136,7 +118,8 @@ describe("dependencies", () => {
     const command = manifestOf("packages/cli/package.json");
     expect(repository.optionalDependencies).toEqual(command.optionalDependencies);
     // All else is in the bundles.
-    expect([repository.dependencies, command.dependencies, command.devDependencies]).toEqual([undefined, undefined, undefined]);
+    expect(repository.dependencies).toBeUndefined();
+    expect(command.dependencies).toBeUndefined();
   });
 
   it("leave the version in one place, the manifest of the command's package", () => {

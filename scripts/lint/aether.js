@@ -3,6 +3,8 @@ import { dirname, join } from "node:path";
 import { domainOrder, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
+import { findManifest, packageNameOf } from "./manifests.js";
+import { neutralSitesRule } from "./neutral-sites.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
@@ -57,6 +59,18 @@ const floorsRule = {
       if (climbs && !climbs.includes(`/packages/${room}/`) && !isTest(context.filename)) {
         context.report({ node, message: `${specifier} leaves packages/${room}: import another package by its name` });
       }
+    });
+  },
+};
+
+const declaredImportsRule = {
+  create(context) {
+    const manifest = findManifest(dirname(context.filename));
+    if (manifest === null) return {};
+    return onImports((node, specifier) => {
+      const name = packageNameOf(specifier);
+      if (name !== undefined && !manifest.declares(name))
+        context.report({ node, message: `${name} is not declared: add it to ${manifest.path}, and run npm install` });
     });
   },
 };
@@ -298,6 +312,8 @@ export default {
   meta: { name: "aether" },
   rules: {
     floors: floorsRule,
+    "declared-imports": declaredImportsRule,
+    "neutral-sites": neutralSitesRule,
     "domain-order": domainOrderRule,
     "folder-order": folderOrderRule,
     "entry-points": entryPointsRule,

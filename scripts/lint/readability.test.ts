@@ -21,7 +21,8 @@ interface Example {
 }
 
 const repository = join(import.meta.dirname, "../..");
-const configuration = join(repository, ".oxlintrc.json");
+const scratch = mkdtempSync(join(tmpdir(), "aether-lint-configuration-"));
+const configuration = join(scratch, "lint.json");
 const oneLetterRule = "aether(no-one-letter-members)";
 const privateWordRule = "aether(no-private-words)";
 
@@ -59,6 +60,46 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts a result that is taken apart", source: 'const [host, port] = address.split(":");' },
     { title: "accepts results that are awaited together", source: "const [one, two] = await Promise.all([first, second]);" },
     { title: "accepts the start of a spread", source: "const [first] = [...names, fallback];" },
+  ],
+  "aether(neutral-sites)": [
+    {
+      title: "refuses a vendor in a name",
+      source: "use(isDellHost);",
+      path: "packages/core/src/sites/name.ts",
+      complaint: '"dell"',
+    },
+    {
+      title: "refuses a host",
+      source: 'post("hub.acme.com"); // hub.example.com',
+      path: "packages/core/src/sites/host.ts",
+      complaint: "acme",
+    },
+    { title: "accepts a vendor in another domain", source: "use(isDellHost);" },
+  ],
+  "aether(declared-imports)": [
+    {
+      title: "refuses what the package does not declare",
+      source: 'import "@noble/hashes/sha2";',
+      complaint: "@noble/hashes is not",
+    },
+    { title: "accepts what it declares, and Node", source: 'import "level/sub"; import "node:fs";' },
+  ],
+  "eslint(no-warning-comments)": [{ title: "refuses a note to self", source: "step(); // Later: TODO", complaint: "todo" }],
+  "vitest(no-focused-tests)": [
+    {
+      title: "refuses only",
+      source: 'import { it } from "vitest"; it.only("a", run);',
+      path: "packages/store/src/only.test.ts",
+      complaint: "ocused",
+    },
+  ],
+  "vitest(warn-todo)": [
+    {
+      title: "refuses a postponed test",
+      source: 'import { it } from "vitest"; it.todo("a");',
+      path: "packages/store/src/later.test.ts",
+      complaint: "todo",
+    },
   ],
   "eslint(no-nested-ternary)": [
     { title: "refuses a chain", source: "use(isLow ? 1 : isHigh ? 3 : 2);", complaint: "Do not nest" },
@@ -141,6 +182,12 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
   ],
 };
 
+// These rules need no types, which would take the linter many seconds to compute.
+beforeAll(() =>
+  writeFileSync(configuration, JSON.stringify({ extends: [join(repository, ".oxlintrc.json")], options: { typeAware: false } })),
+);
+afterAll(() => rmSync(scratch, { recursive: true }));
+
 function lint(folder: string, paths: readonly string[]): readonly Diagnostic[] {
   const oxlint = join(repository, "node_modules/oxlint/bin/oxlint");
   const { stdout } = spawnSync(process.execPath, [oxlint, "-c", configuration, "-f", "json", ...paths], {
@@ -165,6 +212,7 @@ describe("the linter", () => {
       mkdirSync(dirname(join(folder, path)), { recursive: true });
       writeFileSync(join(folder, path), source);
     }
+    writeFileSync(join(folder, "packages/store/package.json"), JSON.stringify({ dependencies: { level: "1" } }));
     diagnostics = lint(
       folder,
       examples.map(({ path }) => path),

@@ -24,6 +24,7 @@ export const checks: Readonly<Record<string, readonly string[]>> = {
   lint: ["node_modules/oxlint/bin/oxlint", "--type-aware"],
   types: ["node_modules/typescript/bin/tsc", "-p", "."],
   "page-types": ["node_modules/typescript/bin/tsc", "-p", "packages/node/page"],
+  "manual-words": ["scripts/lint/manual-words.ts"],
   format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
 };
 
@@ -34,7 +35,7 @@ export function listParts(suite: Suite, files: readonly string[]): readonly stri
 }
 
 /** For what the record does not know. An image is not recorded, because it is cached on the computer that writes the record. */
-const guessedSeconds = { check: 30, image: 150, openzfs: 750, unit: 2, process: 60 };
+export const guessedSeconds = { check: 30, image: 150, openzfs: 750, unit: 2, process: 60 };
 /** Each batch loads the sources again, which takes seconds; a longer one leaves workers idle at the end. */
 const batchSeconds = 90;
 
@@ -54,18 +55,12 @@ export function makeJobs(
     name,
     kind,
     parts: some,
-    cost: costs[kind === "process" ? (suite.cost ?? "cluster") : "core"],
+    cost: costOf(suite, kind),
     seconds: kind === "image" ? guessedSeconds[name === "openzfs" ? name : kind] : sumSeconds(some),
   });
 
   const units = parts.filter((part) => kindOfPart(part) === "unit");
-  const batches: string[][] = [];
-  for (const file of units) {
-    // Neighbours stay together, since they load the same modules.
-    const last = batches.at(-1);
-    if (last !== undefined && sumSeconds([...last, file]) <= batchSeconds) last.push(file);
-    else batches.push([file]);
-  }
+  const batches = splitIntoBatches(suite, units, sumSeconds);
   const jobs = [
     ...batches.map((batch) => makeJob(`${batch[0]}${batch.length > 1 ? ` and ${batch.length - 1} more` : ""}`, "unit", batch)),
     ...parts.filter((part) => !units.includes(part)).map((part) => makeJob(part, kindOfPart(part), [part])),
@@ -73,4 +68,29 @@ export function makeJobs(
   if (suite.image === undefined || jobs.length === 0) return jobs;
   const after = suite.image;
   return [makeJob(after, "image", []), ...jobs.map((job) => ({ ...job, after }))];
+}
+
+/** Most unit tests of the slow suites only compute. Those of the first suite also wait for sockets, timers and programs. */
+function costOf(suite: Suite, kind: Job["kind"]): number {
+  if (kind === "process") return costs[suite.cost ?? "cluster"];
+  return suite.when === "first" ? costs.cluster : costs.core;
+}
+
+/**
+ * Neighbours stay together, since they load the same modules. A batch of the first suite loads most of the sources, so that suite has few:
+ * each takes a third of what is left, and the short last ones fill the workers' gaps.
+ */
+function splitIntoBatches(suite: Suite, files: readonly string[], sumSeconds: (files: readonly string[]) => number): string[][] {
+  const batches: string[][] = [];
+  let limitSeconds = batchSeconds;
+  for (const [index, file] of files.entries()) {
+    const last = batches.at(-1);
+    if (last !== undefined && sumSeconds([...last, file]) <= limitSeconds) {
+      last.push(file);
+    } else {
+      batches.push([file]);
+      if (suite.when === "first") limitSeconds = Math.max(batchSeconds, sumSeconds(files.slice(index)) / 3);
+    }
+  }
+  return batches;
 }

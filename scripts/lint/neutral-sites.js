@@ -1,8 +1,5 @@
 /** Every site is a profile: the code of the domain `sites` names no customer, vendor or model. Tests and fixtures may. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { expect, it } from "vitest";
-import { listFiles, root } from "./suites/tree.ts";
+import { isTest } from "./folders.js";
 
 const makers = "dell|hpe?|lenovo|supermicro|fujitsu|cisco|juniper|arista|mikrotik|ubiquiti|onlogic|advantech|asus|asrock";
 const parts = "intel|amd|nvidia|mellanox|broadcom|realtek|samsung|seagate|kioxia|micron";
@@ -16,25 +13,22 @@ const firms = "inc|gmbh|llc|ltd|corp";
 const names = new RegExp(String.raw`\b(?:${[makers, parts, models, products, firms].join("|")})\b|${hosts}`, "g");
 
 /** Words inside identifiers count too. */
-const findNames = (text: string): readonly string[] =>
+const findNames = (text) =>
   text
     .replaceAll(/([a-z])([A-Z])|_/g, "$1 $2")
     .toLowerCase()
     .match(names) ?? [];
 
-it("finds a name in a text, an identifier and an address", () => {
-  expect(findNames('if (isDellBox || model === "NUC") post("hub.acme.com"); // hub.example.com')).toEqual([
-    "dell",
-    "nuc",
-    "hub.acme.com",
-  ]);
-});
-
-it("the code of sites names no customer and no hardware", () => {
-  const files = listFiles().filter(
-    (file) => /^packages\/.*\/sites(?:\/.*)?\.tsx?$/.test(file) && !/\.test\.|\/testing\//.test(file),
-  );
-  expect(files.length).toBeGreaterThan(40);
-  const found = files.flatMap((file) => findNames(readFileSync(join(root, file), "utf8")).map((name) => `${file}: ${name}`));
-  expect(found).toEqual([]);
-});
+export const neutralSitesRule = {
+  create: (context) => ({
+    Program() {
+      if (!/\/packages\/.*\/sites(?:\/.*)?\.tsx?$/.test(context.filename) || isTest(context.filename)) return;
+      for (const [index, line] of context.sourceCode.lines.entries()) {
+        for (const name of findNames(line)) {
+          const message = `"${name}" names a customer, vendor or model: put it into a site's profile or adapter file`;
+          context.report({ loc: { line: index + 1, column: 0 }, message });
+        }
+      }
+    },
+  }),
+};
