@@ -1,7 +1,11 @@
 /** What the numbers were measured on. */
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
+import { join } from "node:path";
+import { readBuildRecord, readCommit, type BuildRecord } from "../scripts/build/record.ts";
+
+const builtDaemon = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
 
 /** One line; the load is what else the machine did just before. */
 export function machineLine(): string {
@@ -11,13 +15,18 @@ export function machineLine(): string {
   return `${cpu.length} × ${cpu[0]?.model ?? "unknown"}, ${memory} GiB, node ${process.version}, load average before: ${load}`;
 }
 
-/** Short id of the checkout's commit, with a plus when files differ from it; "unknown" outside a checkout. */
-export function commitLine(): string {
-  const git = (...args: string[]): string =>
-    execFileSync("git", args, { cwd: import.meta.dirname, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
-  try {
-    return `${git("rev-parse", "--short", "HEAD")}${git("status", "--porcelain", "--untracked-files=no", "--", "../packages") === "" ? "" : "+"}`;
-  } catch {
-    return "unknown";
-  }
+/** The commit that the daemon's bundle was built from. */
+export function commitLine(daemon = builtDaemon): string {
+  if (!existsSync(daemon)) return readCommit();
+  return describeBundle(hash("sha256", readFileSync(daemon)), readBuildRecord(), readCommit());
+}
+
+/** Some parts run the sources and not the bundle, so a checkout at another commit is named too. */
+export function describeBundle(
+  sha256: string,
+  build: Pick<BuildRecord, "commit" | "daemonSha256"> | null,
+  checkout: string,
+): string {
+  const bundle = build?.daemonSha256 === sha256 ? build.commit : `sha256:${sha256.slice(0, 12)}`;
+  return bundle === checkout ? bundle : `${bundle} (sources at ${checkout})`;
 }

@@ -103,6 +103,7 @@ async function attempted(stage: Stage, part: Part, args: readonly string[]): Pro
 async function measurePart(stage: Stage, part: Part, args: readonly string[]): Promise<void> {
   const { options } = stage;
   const machine = machineLine();
+  const commit = options.builds.map(({ program }) => commitLine(program)).join(", ");
   report(`\n${part.name}: ${part.about}; about ${minutesOf(part, options.quick)} minutes`);
   const began = performance.now();
   const data = await part.measure(stage);
@@ -110,7 +111,7 @@ async function measurePart(stage: Stage, part: Part, args: readonly string[]): P
     part: part.name,
     when: new Date().toISOString(),
     machine,
-    commit: commitLine(),
+    commit,
     command: ["npm run bench --", part.name, ...args.filter((arg) => !parts.some(({ name }) => name === arg))].join(" "),
     quick: options.quick,
     tookSeconds: (performance.now() - began) / 1_000,

@@ -1,5 +1,5 @@
 /** Aether as `npm start` makes it, with or without entrances, by the command that npm links. */
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { output, type Job, type Side } from "./side.ts";
 
@@ -7,7 +7,8 @@ const root = join(import.meta.dirname, "../..");
 
 export function aetherSide(folder: string, hasEntrances: boolean): Side {
   const env = { PATH: process.env["PATH"], HOME: folder, AETHER_DNS_UPSTREAM: "none" };
-  const aether = (...args: string[]): Promise<string> => output(join(root, "packages/cli/bin/aether.js"), args, env);
+  const launcher = installCommand(join(folder, "installed"));
+  const aether = (...args: string[]): Promise<string> => output(launcher, args, env);
   const write = (into: string, { name, replicas, script }: Job): string => {
     const file = join(into, `${name}.toml`);
     const command = JSON.stringify(["sh", "-c", `NODE=$AETHER_NODE; ${script}`]);
@@ -35,4 +36,12 @@ export function aetherSide(folder: string, hasEntrances: boolean): Side {
     },
     list: () => aether("workload", "list"),
   };
+}
+
+/** In a checkout the command also compares its bundle with the sources and loads source maps, which an installed one does not. */
+function installCommand(folder: string): string {
+  for (const name of ["bin", "package.json"]) cpSync(join(root, "packages/cli", name), join(folder, name), { recursive: true });
+  symlinkSync(join(root, "packages/cli/dist"), join(folder, "dist"));
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  return join(folder, "bin/aether.js");
 }

@@ -3,20 +3,22 @@
  * in one piece, because a daemon outlives the next build and must not look for parts that are gone. With a copy of the daemon, the
  * manual, the licence, the notices and the list of contents, packages/cli is then what people install.
  */
+import { hash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
+import { build, type BuildOptions, type Metafile, type OutputFile, type Plugin } from "esbuild";
 import { bundlePage as bundleConsole } from "../../packages/cli/src/workloads/console/bundle.ts";
 import { writeStubs } from "../../packages/compat/src/stubs.ts";
 import { definitionsYaml } from "../../packages/kubernetes/src/kinds/definitions.ts";
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
-import { ascii, daemonText } from "./bundle-text.ts";
+import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
 import { lazyBuiltins } from "./lazy-builtins.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
 import { packedParts } from "./packed-parts.ts";
+import { buildFolder, buildRecordPath, readCommit, type BuildRecord } from "./record.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 const at = (path: string): string => join(root, path);
@@ -44,6 +46,10 @@ const requireBuiltins: Plugin = {
     plugin.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
   },
 };
+
+const startedAtMs = Date.now();
+const commit = readCommit();
+const sourceMaps = new Set<string>();
 
 writeStubs();
 
@@ -84,20 +90,36 @@ async function bundle(names: readonly string[], folder: string, options: BuildOp
     ...options,
     entryPoints: names.map((name) => at(`${folder}/src/${name}.ts`)),
     outdir: at(`${folder}/dist`),
+    sourcemap: "external",
+    sourcesContent: false,
     write: false,
   });
-  const finish = options.minifyWhitespace === true ? daemonText : ascii;
-  for (const { path, text } of made.outputFiles) replaceOld(path, Buffer.from(finish(text)));
+  writeOutputs(made.outputFiles);
   const { metafile } = made;
   if (metafile === undefined) throw new Error("esbuild was asked for a metafile");
-  const outputs = Object.keys(metafile.outputs);
+  const outputs = Object.keys(metafile.outputs).filter((output) => output.endsWith(".js"));
   const ofDaemons = daemons.map((daemon) => at(`${folder}/dist/${daemon}.js`));
   removeOld(at(`${folder}/dist`), new Set([...outputs.map((output) => at(output)), ...ofDaemons]));
-  const bytes = Object.values(metafile.outputs).reduce((sum, output) => sum + output.bytes, 0);
+  const bytes = outputs.reduce((sum, output) => sum + metafile.outputs[output]!.bytes, 0);
   console.error(
     `${relative(root, at(`${folder}/dist/${names[0]}.js`))}: ${outputs.length} files, ${Math.round(bytes / 1024)} KiB`,
   );
   return metafile;
+}
+
+/** The source maps stay outside the packages, so that none is shipped. */
+function writeOutputs(files: readonly OutputFile[]): void {
+  const texts = new Map(files.map(({ path, text }) => [path, text]));
+  for (const [path, text] of texts) {
+    const mapText = texts.get(`${path}.map`);
+    if (mapText === undefined) continue;
+    const mapPath = join(buildFolder, `${basename(path)}.map`);
+    const map = JSON.parse(mapText) as { readonly mappings: string };
+    const sourceRoot = `${relative(buildFolder, dirname(path))}/`;
+    replaceOld(mapPath, Buffer.from(JSON.stringify({ ...map, sourceRoot, mappings: finishMappings(text, map.mappings) })));
+    replaceOld(path, Buffer.from(`${finishText(text)}//# sourceMappingURL=${relative(dirname(path), mapPath)}\n`));
+    sourceMaps.add(mapPath);
+  }
 }
 
 /** In one step, and only where it is another: daemons and commands may be starting meanwhile. */
@@ -113,7 +135,7 @@ function replaceOld(path: string, contents: Uint8Array): void {
 function removeOld(dist: string, made: ReadonlySet<string>): void {
   for (const file of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const path = join(file.parentPath, file.name);
-    if (file.isFile() && !made.has(path) && basename(path).endsWith(".js")) rmSync(path);
+    if (file.isFile() && !made.has(path) && /\.js(\.map)?$/.test(path)) rmSync(path);
   }
 }
 
@@ -155,3 +177,14 @@ replaceOld(at("packages/kubernetes/chart/crds/aether.yaml"), Buffer.from(definit
 rmSync(at("packages/cli/docs"), { recursive: true, force: true });
 cpSync(at("docs"), at("packages/cli/docs"), { recursive: true });
 replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cli"), packageFiles)));
+
+removeOld(buildFolder, sourceMaps);
+const inputs = new Set(metafiles.flatMap((metafile) => Object.keys(metafile.inputs)));
+const record: BuildRecord = {
+  commit,
+  startedAtMs,
+  // Some inputs are modules that a plugin has made.
+  sources: [...inputs].filter((input) => input.startsWith("packages/") && existsSync(at(input))),
+  daemonSha256: hash("sha256", readFileSync(copyOf("aetherd"))),
+};
+replaceOld(buildRecordPath, Buffer.from(JSON.stringify(record)));

@@ -8,7 +8,7 @@
 import { basename, join, relative } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
-import { daemonText } from "./bundle-text.ts";
+import { finishText } from "./bundle-text.ts";
 
 const root = join(import.meta.dirname, "../..");
 
@@ -33,7 +33,7 @@ export function packedParts(options: BuildOptions, metafiles: Metafile[]): Plugi
       write: false,
     });
     metafiles.push(made.metafile);
-    const base64 = brotliCompressSync(daemonText(made.outputFiles[0]!.text), compression).toString("base64");
+    const base64 = brotliCompressSync(finishText(made.outputFiles[0]!.text), compression).toString("base64");
     const contents = `module.exports = require("./unpack-part.ts").unpackPart("${basename(entry, ".ts")}", "${base64}");`;
     return { contents, resolveDir: import.meta.dirname };
   };

@@ -29,12 +29,19 @@ export async function launch(name, shim, source) {
   if (marker in process.env) endWithStarter(Number(process.env[marker]));
   delete process.env[marker];
   const sourceFile = join(dirname(file), source);
-  if (typeof module.enableCompileCache === "function") module.enableCompileCache(cacheFolder(file, existsSync(sourceFile)));
+  const isCheckout = existsSync(sourceFile);
+  if (typeof module.enableCompileCache === "function") module.enableCompileCache(cacheFolder(file, isCheckout));
   const bundle = join(dirname(file), "../dist", `${name}.js`);
   const entry = [bundle, sourceFile].find((candidate) => existsSync(candidate));
   if (entry === undefined) {
     const hint = "npm was told to run no scripts (--ignore-scripts) and so has not built it: install it again without that";
     fail(`${bundle} is missing`, hint);
+  }
+  if (isCheckout && entry === bundle) {
+    const { warnOfOldBundle } = await import("./last-build.js");
+    warnOfOldBundle(join(dirname(file), "../../.."));
+    // A daemon would stand still while Node decodes its large map, so a daemon needs --enable-source-maps.
+    if (name === "aether") process.setSourceMapsEnabled(true);
   }
   await import(pathToFileURL(entry).href);
 }

@@ -172,6 +172,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
         env: {
           ...Object.fromEntries(passedVariables.flatMap((name) => (name in process.env ? [[name, process.env[name]]] : []))),
           ...mallocVariables,
+          ...(process.env["NODE_OPTIONS"]?.includes("--enable-source-maps") && { NODE_OPTIONS: "--enable-source-maps" }),
           PATH: process.env["PATH"] ?? "/usr/bin:/bin",
           HOME: process.env["HOME"] ?? folder,
           AETHER_INSTANCE: record.id,
