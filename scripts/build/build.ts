@@ -10,6 +10,7 @@ import { build, type BuildOptions, type Metafile, type OutputFile, type Plugin }
 import { bundlePage as bundleConsole } from "../../packages/cli/src/workloads/console/bundle.ts";
 import { writeStubs } from "../../packages/compat/src/stubs.ts";
 import { definitionsYaml } from "../../packages/kubernetes/src/kinds/definitions.ts";
+import { embedPrograms } from "../../packages/node/src/base/build/embed-programs.ts";
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
@@ -88,6 +89,7 @@ async function bundle(names: readonly string[], folder: string, options: BuildOp
   const made = await build({
     ...shared,
     ...options,
+    plugins: [embedPrograms, ...(options.plugins ?? [])],
     entryPoints: names.map((name) => at(`${folder}/src/${name}.ts`)),
     outdir: at(`${folder}/dist`),
     sourcemap: "external",
@@ -141,7 +143,11 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 
 /** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
 const resident: BuildOptions = { minifyWhitespace: true };
-const ofParts: BuildOptions = { ...shared, ...resident, plugins: [embedPage(/dashboard-page\/bundle\.ts$/, page)] };
+const ofParts: BuildOptions = {
+  ...shared,
+  ...resident,
+  plugins: [embedPrograms, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+};
 const partMetafiles: Metafile[] = [];
 
 const metafiles = [

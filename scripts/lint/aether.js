@@ -5,6 +5,7 @@ import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
 import { neutralSitesRule } from "./neutral-sites.js";
+import { noProgramsInStringsRule } from "./programs.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
@@ -322,6 +323,7 @@ export default {
     "one-http-client": oneHttpClientRule,
     "no-copies": noCopiesRule,
     "no-bare-levels": noBareLevelsRule,
+    "no-programs-in-strings": noProgramsInStringsRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
     "one-value-a-statement": oneValueAStatementRule,

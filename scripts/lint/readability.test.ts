@@ -48,6 +48,14 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts a feature's name", source: 'use(levelSupports(level, "locks"));' },
     { title: "accepts the level of an alert", source: "use(breach.level === 2);" },
   ],
+  "aether(no-programs-in-strings)": [
+    { title: "refuses a loop", source: "run(`until [ -e ${file} ]; do sleep 1; done`);", complaint: "a file of its own" },
+    { title: "refuses three lines of shell", source: "run(`set -e\ncd /\nrm x`);", complaint: "a file of its own" },
+    { title: "refuses them as a list", source: 'run(["set -e", "cd /", "rm x"].join(";"));', complaint: "a file of its own" },
+    { title: "refuses JavaScript", source: 'run("console.log(process.argv[1])");', complaint: "a file of its own" },
+    { title: "allows a command line", source: `run('cd "$0" && exec "$@"');` },
+    { title: "allows a hint", source: 'hint("wait for it; do not stop it until it is done");' },
+  ],
   "aether(one-value-a-statement)": [
     { title: "refuses a packed declaration", source: "const [low, high] = [1, 2];", complaint: "one statement for each" },
     { title: "refuses a packed assignment", source: "[low, high] = [high, low];", complaint: "one statement for each" },

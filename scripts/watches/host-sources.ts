@@ -8,9 +8,10 @@ export function readSources(...places: readonly string[]): ReadonlyMap<string, s
   const files = listFiles().filter(
     (file) =>
       places.some((place) => isWithin(file, `packages/${place}`)) &&
-      file.endsWith(".ts") &&
+      /\.(?:ts|sh)$/.test(file) &&
       !/\.test\.ts$|\/testing\//.test(file),
   );
-  const read = (file: string): string => readFileSync(join(root, file), "utf8").replaceAll(/^ *(?:\/\*\*[^]*?\*\/|\/\/.*)/gm, "");
+  const read = (file: string): string =>
+    readFileSync(join(root, file), "utf8").replaceAll(/^ *(?:\/\*\*[^]*?\*\/|\/\/.*|# .*)/gm, "");
   return new Map(files.map((file) => [file.slice("packages/".length), read(file)]));
 }

@@ -2,10 +2,15 @@
  * Completion scripts. The tree of commands and flags stands in the script itself, so that completing them starts no process; only
  * names that live in the cluster or in the operator's files are asked for, with the hidden `aether __complete KIND`.
  */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { commands, groups } from "./commands.ts";
 import { globalFlags, listedFlags, type CommandSpec, type Completion, type Flag, type Run } from "./base/terminal/command.ts";
 import { nextWords } from "./base/terminal/parse.ts";
 import { exit, usage } from "./base/terminal/failure.ts";
+
+const bashSource = embed(import.meta.url, "./completion.bash");
+const zshSource = embed(import.meta.url, "./completion.zsh");
 
 /** `aether completion SHELL`. */
 export const run: Run = (call, shell) => {
@@ -42,22 +47,14 @@ const valueFlags = (): readonly Flag[] =>
     ).values(),
   ].filter((flag) => flag.kind !== "switch");
 
-/** No space is added after `node/`, because the id follows directly. The error is ignored because zsh has no compopt. */
-const noSpaceAfterSlash = `case "\${COMPREPLY[*]}" in */) compopt -o nospace 2>/dev/null || : ;; esac`;
-
-const offerFiles =
-  `case "$word" in -*) ;; *) local IFS=$'\\n'; compopt -o filenames 2>/dev/null; ` +
-  `COMPREPLY=($(compgen -f -- "$word")); return ;; esac`;
+/** Each arm is "PATTERN) COMMANDS ;;". */
+const renderCase = (subject: string, arms: readonly string[]): readonly string[] => [`case "${subject}" in`, ...arms, "  esac"];
 
 function offerValue({ completion }: Flag): string {
   const offer = completion === "file" ? `-f` : `-W "${candidates(completion)}"`;
-  return `COMPREPLY=($(compgen ${offer} -- "$word")); ${completion === "thing" ? `${noSpaceAfterSlash}; ` : ""}return ;;`;
+  return `COMPREPLY=($(compgen ${offer} -- "$word")); ${completion === "thing" ? "_aether_no_space_after_slash; " : ""}return ;;`;
 }
 
-/**
- * The script first collects the command's words in `typed`, skipping flags and their values. It then offers a flag's value, or else what
- * may follow `typed`. It must not have a variable named `path`: zsh runs it too, and ties that name to $PATH.
- */
 function bash(): string {
   const groupCases = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
   const commandCases = visible().map((command) => {
@@ -66,7 +63,7 @@ function bash(): string {
       ...nextWords(command.path, commands, groups),
       ...command.args.map((argument) => candidates(argument.completion)),
     ].join(" ");
-    const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles}` : "";
+    const files = command.args.some(({ completion }) => completion === "file") ? "; _aether_offer_files && return" : "";
     return `    ${JSON.stringify(command.path.join(" "))}) flags="${flags.join(" ")}" words="${args}"${files} ;;`;
   });
   const flagCases = valueFlags().map((flag) => `    ${namesOf(flag)}) ${offerValue(flag)}`);
@@ -82,40 +79,16 @@ function bash(): string {
   const nested = visible().flatMap(({ path }) =>
     nextWords(path, commands, groups).map((word) => JSON.stringify([...path, word].join(" "))),
   );
-  return `# aether completion for bash: source <(aether completion bash)
-_aether() {
-  local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" flags="" words="" part value=""
-  for part in "\${COMP_WORDS[@]:1:$((COMP_CWORD-1))}"; do
-    if [ -n "$value" ]; then value=""; continue; fi
-    case "$part" in
-      ${valueFlags().map(namesOf).join("|")}) value=1; continue ;;
-      -*) continue ;;
-    esac
-    case "$typed" in
-      ${commandPaths.join("|")})
-        case "$typed $part" in ${nested.join("|")}) typed="$typed $part" ;; esac ;;
-      *) typed="\${typed:+$typed }$part" ;;
-    esac
-  done
-  case "$typed $before" in
-${commandFlagCases.join("\n")}
-  esac
-  case "$before" in
-${flagCases.join("\n")}
-  esac
-  case "$typed" in
-${[...commandCases, ...groupCases].join("\n")}
-  esac
-  case "$word" in -*) words="$flags" ;; esac
-  COMPREPLY=($(compgen -W "$words" -- "$word"))
-  [ "\${#COMPREPLY[@]}" -gt 0 ] || COMPREPLY=($(compgen -W "$flags" -- "$word"))
-  ${noSpaceAfterSlash}
-}
-complete -F _aether aether
-`;
+  return fillScript(bashSource, {
+    skip_flag_with_value: renderCase("$part", [`      ${valueFlags().map(namesOf).join("|")}) value=1; continue ;;`]),
+    take_nested_command: renderCase("$typed $part", [`      ${nested.join("|")}) typed="$typed $part"; continue ;;`]),
+    skip_argument: renderCase("$typed", [`      ${commandPaths.join("|")}) continue ;;`]),
+    offer_value_of_command: renderCase("$typed $before", commandFlagCases),
+    offer_value: renderCase("$before", flagCases),
+    list_words_and_flags: renderCase("$typed", [...commandCases, ...groupCases]),
+  });
 }
 
-/** zsh runs the bash function through its own emulation of it: when this is sourced, and as `_aether` in a folder of $fpath. */
 function zsh(): string {
   const words = bash()
     .split("\n")
@@ -123,12 +96,7 @@ function zsh(): string {
     .filter((line) => !line.startsWith("complete "))
     .join("\n")
     .replace("_aether()", "_aether_words()");
-  return `#compdef aether
-# aether completion for zsh: source <(aether completion zsh)
-(( $+functions[compdef] )) || { autoload -U +X compinit && compinit -u }
-(( $+functions[_bash_complete] )) || { autoload -U +X bashcompinit && bashcompinit }
-${words}if [ "$funcstack[1]" = _aether ]; then _bash_complete -F _aether_words; else complete -F _aether_words aether; fi
-`;
+  return fillScript(zshSource, { bash_functions: words });
 }
 
 const describe = (path: readonly string[]): string =>

@@ -3,6 +3,10 @@
  * may come after cloud-init. Its DHCP sends a route to the network, but neither a default route nor name servers.
  */
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+
+const awaitAddressSource = embed(import.meta.url, "./await-address.sh");
+const awaitRouteSource = embed(import.meta.url, "./await-route.sh");
 
 /** In cloud-init's words. Both lists belong before all else. */
 export interface ServerSetup {
@@ -12,11 +16,6 @@ export interface ServerSetup {
 
 const scriptPath = "/usr/local/sbin/aether-default-route";
 const unitName = "aether-default-route.service";
-/** Hetzner's recursive resolvers. */
-const nameServers = "185.12.64.1 185.12.64.2";
-
-/** The wait ends after two minutes, and the start goes on, because the daemon repeats its join. */
-const waitUntil = (condition: string): string => `for try in $(seq 120); do ${condition} && break; sleep 1; done`;
 
 /** AETHER_ROOT marks a test's machine, which is a folder on somebody's computer. */
 const command = (...lines: readonly string[]): readonly string[] => [
@@ -31,23 +30,7 @@ const command = (...lines: readonly string[]): readonly string[] => [
  */
 const removeExpiredPassword = "if grep -q '^root:[^:]*:0:' /etc/shadow; then usermod -p '*' root; fi";
 
-const hasPrivateAddress = String.raw`ip -4 -o address | grep -Eq ': e[^ ]+ +inet (10|172\.(1[6-9]|2[0-9]|3[01])|192\.168)\.'`;
-
-/** Sets only what is missing, so a prepared image keeps its own route and name servers. */
-const script = String.raw`#!/bin/sh
-set -- $(ip -4 route | awk '$2 == "via" && $5 ~ /^e/ && $1 !~ /^169\.254\./ { print $3, $5; exit }')
-[ $# = 2 ] || exit 0
-if grep -qs '^nameserver 127.0.0.53' /etc/resolv.conf; then
-  if ! grep -qs '^nameserver' /run/systemd/resolve/resolv.conf; then
-    mkdir -p /etc/systemd/resolved.conf.d
-    printf '[Resolve]\nDNS=${nameServers}\n' > /etc/systemd/resolved.conf.d/aether.conf
-    systemctl restart systemd-resolved
-  fi
-elif ! grep -qs '^nameserver' /etc/resolv.conf; then
-  printf 'nameserver %s\n' ${nameServers} >> /etc/resolv.conf
-fi
-ip -4 route | grep -q '^default' || ip route add default via "$1" dev "$2" onlink
-`;
+const script = embed(import.meta.url, "./default-route.sh");
 
 /** A loop, because the interface may come late at any boot, and a DHCP client may remove both settings when it renews its lease. */
 const unit = `[Unit]
@@ -68,18 +51,12 @@ export function serverSetupFor({
 }: Pick<CloudSettings, "provider" | "hetzner" | "publicIp">): ServerSetup {
   if (provider !== "hetzner") return { write_files: [], runcmd: [] };
   if (hetzner.network === undefined) return { write_files: [], runcmd: [command(removeExpiredPassword)] };
-  if (publicIp) return { write_files: [], runcmd: [command(removeExpiredPassword, waitUntil(hasPrivateAddress))] };
+  if (publicIp) return { write_files: [], runcmd: [command(removeExpiredPassword, awaitAddressSource.trimEnd())] };
   return {
     write_files: [
       { path: scriptPath, permissions: "0755", content: script },
       { path: `/etc/systemd/system/${unitName}`, permissions: "0644", content: unit },
     ],
-    runcmd: [
-      command(
-        removeExpiredPassword,
-        `systemctl enable --now --no-block ${unitName}`,
-        waitUntil("ip -4 route | grep -q '^default'"),
-      ),
-    ],
+    runcmd: [command(removeExpiredPassword, `systemctl enable --now --no-block ${unitName}`, awaitRouteSource.trimEnd())],
   };
 }

@@ -3,6 +3,7 @@ import { isIPv4, isIPv6 } from "node:net";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { parseSubnet } from "@aether/core/internal/kernel/ip";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { refused } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { checkRange, type AddressUse } from "../contract/range-check.ts";
@@ -21,10 +22,7 @@ export interface AddressedHost {
   readonly addresses: HostAddresses | undefined;
 }
 
-/** It reads /proc, since `ip` may not be installed yet. With systemd-resolved, the second file has the servers behind the stub. */
-export const listAddressesScript = String.raw`sed -n '2,$s/^/route=/p' /proc/net/route
-sed -n '/|-- /{s/.*|-- /address=/;h;}; /32 host LOCAL/{g;p;}' /proc/net/fib_trie
-sed -n 's/^nameserver[[:space:]]*/resolver=/p' /etc/resolv.conf /run/systemd/resolve/resolv.conf 2>/dev/null`;
+export const listAddressesScript = embed(import.meta.url, "./scripts/list-addresses.sh");
 
 const routerInterface = "aether0";
 const engineBridge = /^(?:docker\d|br-|podman\d|cni-podman\d|virbr\d)/;

@@ -5,9 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { lastWords, startProgram, type Ended, type Environment, type Program } from "@aether/system/internal/start-program";
 import type { CloudFailure } from "../contract/failure.ts";
 import { fault } from "./failure.ts";
+
+const runInputSource = embed(import.meta.url, "./scripts/run-input.sh");
 
 /** Where a person answers questions. */
 export interface Terminal {
@@ -51,12 +54,7 @@ const asMaster = options("ControlMaster=yes", "ControlPersist=no", "ServerAliveI
 // The two remote commands are quoted so that any login shell hands them to `sh` unchanged.
 /** The master connection's command: prints the user id, then waits until its input closes. */
 const holdOpen = `sh -c 'echo "aether-uid=$(id -u)"; cat >/dev/null'`;
-/**
- * Skips its input up to an empty line, decodes the next line from Base64 and runs it as a script. The rest of the input is the script's.
- * What it skips is a password that sudo has not read, because an earlier script has given the user a rule with NOPASSWD.
- */
-const skipPassword = 'while IFS= read -r line && [ -n "$line" ]; do :; done';
-const runInput = `sh -c '${skipPassword}; read -r script && eval "$(echo "$script" | base64 -d)"'`;
+const runInput = `sh -c '${runInputSource.trimEnd()}'`;
 /** Printed before a script's output, to separate it from whatever the login shell's start files print. */
 const mark = "aether-output";
 

@@ -3,10 +3,15 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { errnoOf } from "@aether/system/internal/durable-file";
 import { lastWords, plainLines } from "@aether/system/internal/start-program";
 import type { Logins } from "./logins.ts";
+
+const listenSource = embed(import.meta.url, "./scripts/listen.sh");
+const dialSource = embed(import.meta.url, "./scripts/dial.bash");
 
 export interface Listener {
   readonly host: Host;
@@ -22,21 +27,12 @@ const startMs = 30_000;
 const silent = `no answer in ${dialS} s`;
 const stranger = "something else answers there";
 
-/**
- * Runs systemd-socket-activate with these options until the script's input ends, and for ten minutes at most. The listener is no child of
- * `timeout`, because the Rust one does not pass a signal on, and the listener would keep the port from the node.
- */
-export const listenerScript = (options: string): string => `exec 4<&0
-export LC_ALL=C SYSTEMD_LOG_TARGET=console SYSTEMD_LOG_LEVEL=info
-systemd-socket-activate ${options} 2>&1 4<&- &
-listener=$!
-{ timeout 600 cat <&4; kill $listener; } >/dev/null 2>&1 &
-wait $listener`;
+export const listenerScript = (...options: readonly string[]): string => fillScript(listenSource, { options });
 
 /** Listens on the host until it is closed or this process ends. Resolves with the reason when it cannot. */
 export async function listenOn(logins: Logins, host: Host, port: number): Promise<Listener | string> {
   const word = randomBytes(8).toString("hex");
-  const program = await logins.start(host, listenerScript(`-l ${port} --accept --inetd /bin/echo ${word}`));
+  const program = await logins.start(host, listenerScript("-l", String(port), "--accept", "--inetd", "/bin/echo", word));
   const close = async (): Promise<void> => {
     program.child.stdin.end();
     await program.within(startMs, program.ended);
@@ -64,9 +60,7 @@ export const routeOf = (from: Host, to: Host): string => from.routes[to.peerAddr
 
 /** As {@link dialFromHere}, from a host to all listeners at once, in their order. */
 export async function dialFrom(logins: Logins, from: Host, listeners: readonly Listener[]): Promise<readonly (string | null)[]> {
-  const dial = quoted(
-    'exec 3<>"/dev/tcp/$0/$1" || exit; [ -z "$2" ] || read -r -n 64 said <&3; [ "$said" = "$2" ] && echo ok || echo other',
-  );
+  const dial = quoted(dialSource);
   const lines = listeners.map(({ host: to, word }, at) => {
     const { host = "", port = 0 } = parseAddress(routeOf(from, to)) ?? {};
     return `echo "${at}: $(LC_ALL=C timeout ${dialS} bash -c ${dial} ${quoted(host)} ${port} ${word ?? ""} 2>&1 | head -n 1)" &`;

@@ -3,13 +3,16 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { lastWords, plainLines } from "@aether/system/internal/start-program";
 import { passed, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { asAnswer } from "./failure.ts";
 import type { Logins } from "./logins.ts";
 import { listenerScript, routeOf } from "./port-checks.ts";
+
+const sendDatagramsSource = embed(import.meta.url, "./scripts/send-datagrams.sh");
 
 const check = "tunnel port";
 const startMs = 30_000;
@@ -59,7 +62,7 @@ function describeArrivals(port: number, unheard: readonly Host[]): PreflightChec
 }
 
 async function receiveOn(logins: Logins, host: Host, port: number): Promise<Receiver> {
-  const program = await logins.start(host, listenerScript(`--datagram -l ${port} /bin/sh -c 'exec cat <&3'`));
+  const program = await logins.start(host, listenerScript("--datagram", "-l", String(port), "/bin/sh", "-c", "exec cat <&3"));
   if ((await program.within(startMs, program.prints(/Listening on/))) === null) {
     const ended = await program.ended;
     return { fault: plainLines(ended.out).at(-1) ?? lastWords(ended) };
@@ -72,11 +75,7 @@ async function receiveOn(logins: Logins, host: Host, port: number): Promise<Rece
   };
 }
 
-/** Three times, since a datagram may be lost. */
 function sendScript(from: Host, targets: readonly Host[], port: number, word: string): string {
-  const send = quoted('echo "$2" >"/dev/udp/$0/$1"');
-  const lines = targets
-    .filter((to) => to !== from)
-    .map((to) => `timeout 5 bash -c ${send} ${quoted(parseAddress(routeOf(from, to))?.host ?? "")} ${port} ${word} 2>/dev/null`);
-  return `for _ in 1 2 3; do\n${lines.join("\n")}\nsleep 0.1\ndone`;
+  const hosts = targets.filter((to) => to !== from).map((to) => parseAddress(routeOf(from, to))?.host ?? "");
+  return fillScript(sendDatagramsSource, { hosts, port, word });
 }

@@ -1,4 +1,6 @@
 /** The formats behind the view of an instance's files: the listing of a folder, and as much of tar as a copy of one file needs. */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 
 export interface FileLine {
   readonly name: string;
@@ -17,20 +19,7 @@ export interface Listing {
 
 export const filesMax = 1_000;
 
-/** Lists the folder $1: its path and each name after its type, all ended by NUL; a NUL; then a line of size and time for each name. */
-export const listScript = `cd -P -- "$1" || exit
-[ -r . ] || { printf '%s cannot be read\\n' "$PWD" >&2; exit 1; }
-printf '%s\\0' "$PWD"
-set --
-for f in ./* ./.[!.]* ./..?*; do
-  [ -e "$f" ] || [ -L "$f" ] || continue
-  if [ -d "$f" ]; then printf 'd%s\\0' "\${f#./}"; else printf 'f%s\\0' "\${f#./}"; fi
-  set -- "$@" "$f"
-  [ $# -le ${filesMax} ] || break
-done
-printf '\\0'
-[ $# = 0 ] || stat -c '%s %Y' "$@" 2>/dev/null
-exit 0`;
+export const listScript = fillScript(embed(import.meta.url, "./list-folder.sh"), { files_max: filesMax });
 
 export function parseListing(output: string): Listing {
   const [head = "", tail = ""] = output.split("\0\0");

@@ -1,8 +1,12 @@
 /** What turns a release archive into a whole installation: the command `aether`, and a way to start both commands by name. */
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { BundleParts } from "./bundle-files.ts";
 import type { ArchiveFile } from "./tarball.ts";
+
+const startCommandSource = embed(import.meta.url, "./start-command.sh");
 
 /** To add to `bundleFiles`. They are taken from beside the daemon, where the build puts them. */
 export function commandFiles({ daemon }: Pick<BundleParts, "daemon">): readonly ArchiveFile[] {
@@ -18,7 +22,4 @@ export function commandFiles({ daemon }: Pick<BundleParts, "daemon">): readonly 
   ];
 }
 
-const wrapper = (name: string): string => `#!/bin/sh
-bin=$(dirname "$(readlink -f "$0")")
-exec "$bin/node" "\${bin%/bin}/${name}.js" "$@"
-`;
+const wrapper = (name: string): string => fillScript(startCommandSource, { aether_command: name });

@@ -5,6 +5,7 @@ import type { Rke2Config, Rke2Settings } from "@aether/core/internal/bundles/com
 import { parseShape } from "@aether/core/internal/bundles/format/shape";
 import { checkedRke2Config } from "@aether/core/internal/bundles/spec/containers";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { readTextIfThere } from "../../base/terminal/text-file.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -13,9 +14,7 @@ import type { GatherContext, Gatherer } from "./gatherer.ts";
 import { readTarball } from "./tree.ts";
 
 const required = ["bin/rke2", "lib/systemd/system/rke2-server.service", "lib/systemd/system/rke2-agent.service"];
-const profile = `export PATH="$PATH:/var/lib/rancher/rke2/bin"
-[ ! -r /etc/rancher/rke2/rke2.yaml ] || export KUBECONFIG="\${KUBECONFIG:-/etc/rancher/rke2/rke2.yaml}"
-`;
+const profile = embed(import.meta.url, "./rke2-profile.sh");
 
 export const gatherRke2: Gatherer = async ({ rke2, templates_dir: templates }, context) => {
   if (rke2 === undefined) return undefined;

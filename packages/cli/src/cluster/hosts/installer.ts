@@ -6,11 +6,13 @@ import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { writeFile } from "@aether/cloud/internal/hosts/scripts";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import { enroll, EnrollmentFailed } from "@aether/node/internal/cluster/enrollment/provisioner";
-import { aetherdLine, parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
+import { parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
 import {
   anyReleaseConfig,
   cloudConfigFor,
@@ -24,6 +26,8 @@ import type { ClusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import { hostOfNode } from "./placement.ts";
+
+const chooseJoinFormatSource = embed(import.meta.url, "./choose-join-format.sh");
 
 export class Installer {
   readonly #hosts: HostInstances;
@@ -72,7 +76,10 @@ export class Installer {
     if (bundle !== null)
       return { ...spec, userData: redact(renderScript(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
     const script = renderScript(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
-    return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
+    return {
+      ...spec,
+      userData: redact(fillScript(chooseJoinFormatSource, { install: script, install_older: olderScript }).trimEnd()),
+    };
   }
 
   /** Returns true if this call began the installation, and false if it existed already. */
@@ -105,9 +112,6 @@ export class Installer {
     ].join("\n      ");
   }
 }
-
-/** A shell condition: whether the aetherd on the host is new enough to have `--join`. */
-const knowsJoin = `${aetherdLine([])} --help </dev/null | grep -q -e --join`;
 
 export const renderScript = ({ write_files: files, runcmd }: CloudConfig): string =>
   [

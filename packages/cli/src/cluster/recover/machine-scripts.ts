@@ -1,8 +1,13 @@
 /** The scripts that a recovery runs as root on members' machines. Each can be repeated. */
 import { preamble, startMemberAgent, stopMemberAgent, writeFile } from "@aether/cloud/internal/hosts/scripts";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { MemberRecoveryAnswer, MemberRecoveryRequest } from "@aether/node/internal/cluster/recovery/recover-member";
 import { supersededMark } from "@aether/node/internal/cluster/recovery/recovered-file";
+
+const recoverMemberSource = embed(import.meta.url, "./recover-member.sh");
+const retireMemberSource = embed(import.meta.url, "./retire-member.sh");
 
 const nodeFile = "/var/lib/aether/node.json";
 const dataFolder = "/var/lib/aether/data";
@@ -19,34 +24,20 @@ const tooOld: MemberRecoveryAnswer = {
 export const requireMemberScript = (...clusterIds: readonly string[]): string =>
   `${preamble}grep -qsF ${clusterIds.map((id) => `-e ${quoted(id)}`).join(" ")} ${nodeFile} || fail "it has no member of this cluster"\n`;
 
-/**
- * Runs `aetherd recover` of the member's selected release, as the member's user, while the member is stopped. The agent and its workloads
- * keep running. The member is started again however the script ends. The lock makes a second run wait for one whose login broke off.
- */
-export const recoverScript = (
-  request: MemberRecoveryRequest,
-): string => `${requireMemberScript(request.oldClusterId, request.clusterId)}
-exec 9</etc/systemd
-flock -w 600 9 || fail "another command is at work on this machine"
-home=${dataFolder}/releases/$(sed -n 's/^ *"current": *"\\([^"/]*\\)".*/\\1/p' ${dataFolder}/releases/selected.json 2>/dev/null || true)
-[ -f "$home/aetherd.js" ] || home=/opt/aether
-aetherd() { runuser -u aether -- "$home/bin/node" "$home/aetherd.js" "$@" </dev/null; }
-help=$(aetherd --help)
-case $help in *"aetherd recover"*) ;; *) printf '%s\\n' ${quoted(JSON.stringify(tooOld))}; exit ;; esac
-trap '' HUP PIPE
-trap 'systemctl reset-failed aetherd.service 2>/dev/null || true; systemctl start aetherd.service' EXIT
-systemctl stop aetherd.service
-aetherd recover ${nodeFile} ${quoted(JSON.stringify(request))}
-${request.action === "recover" ? startMemberAgent : ""}
-`;
+export const recoverScript = (request: MemberRecoveryRequest): string =>
+  requireMemberScript(request.oldClusterId, request.clusterId) +
+  fillScript(recoverMemberSource, {
+    data: dataFolder,
+    node_file: nodeFile,
+    too_old: JSON.stringify(tooOld),
+    request: JSON.stringify(request),
+    start_agent: request.action === "recover" ? startMemberAgent : "",
+  });
 
-/** Ends a member, its agent and its workloads for good. All data stays on the machine. */
-export const retireScript = (clusterId: string): string => `${requireMemberScript(clusterId)}
-${writeFile(`${dataFolder}/recovered.json`, "0644", `${JSON.stringify(supersededMark)}\n`)}
-systemctl stop aetherd.service
-${stopMemberAgent}
-for unit in aetherd.service aetherd-agent.service; do
-  [ ! -e /etc/systemd/system/$unit ] || systemctl disable $unit
-done
-sync ${dataFolder} /etc/systemd/system
-`;
+export const retireScript = (clusterId: string): string =>
+  requireMemberScript(clusterId) +
+  fillScript(retireMemberSource, {
+    data: dataFolder,
+    mark_superseded: writeFile(`${dataFolder}/recovered.json`, "0644", `${JSON.stringify(supersededMark)}\n`),
+    stop_agent: stopMemberAgent,
+  });

@@ -1,6 +1,7 @@
 /** Aether's Debian system, in the form of docs/internals/metal/installer.md. */
 import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { blankParameters } from "@aether/node/internal/host/boot/generations";
 import { packSystem } from "@aether/node/internal/host/system-artifact/pack";
 import { enginePrograms, networkPrograms, packageOf, standardPrograms } from "@aether/core/internal/config/node-programs";
@@ -51,11 +52,7 @@ export function listStandardPackages(kernel: KernelName, more: readonly string[]
   return [...(namesDocker(more) ? [] : enginePrograms), ...standardPrograms].map((program) => packageOf(program));
 }
 
-/** Removes what belongs to one machine or to the computer that builds, and the documentation. Licences stay. */
-const cleanUp = `cd "$1" &&
-rm -rf etc/ssh/ssh_host_* etc/machine-id var/lib/dbus/machine-id etc/hostname etc/resolv.conf etc/dpkg/dpkg.cfg.d/99mmdebstrap &&
-rm -rf usr/share/man/* usr/share/info/* usr/share/locale/* var/cache/debconf/*-old &&
-find usr/share/doc -type f ! -name copyright -delete`;
+const cleanUp = embed(import.meta.url, "./clean-up-root.sh").trimEnd();
 
 /** A cached tar of Debian as mmdebstrap installs it. */
 export async function debianRoot(debian: Debian, more: readonly string[], report: ReportProgress): Promise<string> {
@@ -120,24 +117,7 @@ async function fillOverlay(overlay: string, { kernel, aether }: Parts, { files, 
   for (const [path, target] of Object.entries(links)) await symlink(target, await place(path));
 }
 
-/**
- * Makes root.ext4 from Debian's tar ($1), without the paths in the other arguments. It runs under fakeroot, so that files have their owners
- * without anyone being root. The 6144 extra blocks (24 MiB) are the journal and room for the installer.
- * Without --remove-destination, cp would write through an absolute link such as /usr/sbin/init, to the computer that builds.
- */
-const rootScript = `umask 022
-mkdir root
-tar -xpf "$1" --numeric-owner --exclude='./dev/*' -C root
-shift
-(cd root && rm -rf "$@")
-chmod -R u=rwX,go=rX overlay own
-for folder in overlay own; do cp -RP --remove-destination $folder/. root/; done
-touch -d 2020-01-01 root/usr
-files=$(find root | wc -l)
-blocks=$(find root -printf '%s\\n' | awk '{ sum += int(($1 + 4095) / 4096) } END { print sum }')
-inodes=$((files + 2000 > blocks / 4 ? files + 2000 : blocks / 4))
-mke2fs -q -t ext4 -b 4096 -I 256 -N $inodes -m 1 -J size=16 -L aether-root -d root root.ext4 $((blocks * 102 / 100 + inodes / 16 + 6144))
-rm -rf root overlay own`;
+const rootScript = embed(import.meta.url, "./make-root.sh");
 
 /** Writes root.ext4. */
 async function makeRoot(cwd: string, debianTar: string, removed: readonly string[]): Promise<void> {

@@ -1,67 +1,19 @@
 /** What the agent is told for a request, and what the log says of it. Copies need only a POSIX shell, tar, mkdir, mv and rm in the workload. */
+import { embed } from "../../kernel/programs/embed.ts";
+import { fillScript } from "../../kernel/programs/fill-script.ts";
 import { fillingNames } from "../spec/storage.ts";
 import type { AccessOpened } from "./events.ts";
 import type { AccessRequest, BackupRequest, ConsoleRequest, ForwardRequest, StreamOrder } from "./routes.ts";
 
-/** Writes the path $1 as a tar archive: a folder as "./" and what is below it, a file as one entry. Exit code 3: not found. */
-const download = `set -e
-if [ -d "$1" ]; then cd "$1"; exec tar -cf - .; fi
-[ -f "$1" ] || { printf '%s is no file or folder\\n' "$1" >&2; exit 3; }
-cd "\${1%/*}/"
-if tar --no-unquote --version >/dev/null 2>&1; then exec tar --no-unquote -chf - "./\${1##*/}"; fi
-exec tar -chf - "./\${1##*/}"`;
+const download = embed(import.meta.url, "./download.sh");
 
-/** Unpacks on the target's file system, and renames only when the last entry has come: tar accepts an archive that is cut between entries. */
-const upload = `set -e
-put() (
-  if [ -L "$2" ]; then rm -f "$2"; fi
-  if [ ! -d "$2" ]; then mv -f "$1" "$2"; exit; fi
-  if [ -L "$1" ] || [ ! -d "$1" ]; then printf '%s is a folder\\n' "$2" >&2; exit 1; fi
-  from=$1 into=$2
-  set --
-  for f in "$from"/* "$from"/.[!.]* "$from"/..?*; do
-    [ -e "$f" ] || [ -L "$f" ] || continue
-    if [ -d "$into/\${f##*/}" ]; then put "$f" "$into/\${f##*/}"; else set -- "$@" "$f"; fi
-    if [ $# = 100 ]; then mv -f "$@" "$into"; set --; fi
-  done
-  [ $# = 0 ] || mv -f "$@" "$into"
-)
-to=$1
-if [ -d "$to" ]; then to=$to/$2; fi
-if [ -d "$to" ]; then to=$to/.; fi
-[ -d "\${to%/*}/" ] || { printf 'there is no folder %s\\n' "\${to%/*}" >&2; exit 3; }
-draft=\${to%/*}/.aether-cp-$3
-mkdir -m 700 "$draft"
-trap 'rm -rf "$draft"' EXIT
-trap 'exit 1' HUP PIPE TERM
-(cd "$draft" && tar -xof -)
-[ -e "$draft/complete" ]
-put "$draft/item" "$to"`;
+const upload = embed(import.meta.url, "./upload.sh");
 
-/**
- * Replaces a volume's content by the archive's folder "item", in the steps of docs/internals/storage/volume-filling.md. $1 is "true" if
- * the volume may have data. Exit code 4: it has data. The archive is two, since only the sender knows that the first is complete.
- */
-const replaceVolume = `set -e
-top() { find . -mindepth 1 -maxdepth 1 ! -name ${fillingNames.draft} ! -name ${fillingNames.replacing} ! -name ${fillingNames.manifest} "$@"; }
-if [ "$1" != true ] && [ -n "$(top -print -quit)" ]; then echo 'the volume has data' >&2; exit 4; fi
-rm -rf ${fillingNames.draft}
-mkdir -m 700 ${fillingNames.draft} ${fillingNames.draft}/old
-trap 'rm -rf ${fillingNames.draft}' EXIT
-trap 'exit 1' HUP PIPE TERM
-tar -xpif - --numeric-owner -C ${fillingNames.draft}
-[ -e ${fillingNames.draft}/complete ] || { echo 'the archive is incomplete' >&2; exit 1; }
-rm -rf ${fillingNames.draft}/item/${fillingNames.manifest}
-sync -f .
-mkdir -p ${fillingNames.replacing}
-sync .
-top -exec mv -t ${fillingNames.draft}/old {} +
-if [ "$(id -u)" = 0 ]; then chown --reference=${fillingNames.draft}/item .; fi
-chmod --reference=${fillingNames.draft}/item .
-find ${fillingNames.draft}/item -mindepth 1 -maxdepth 1 -exec mv -t . {} +
-sync -f .
-rmdir ${fillingNames.replacing}
-sync .`;
+const replaceVolume = fillScript(embed(import.meta.url, "./replace-volume.sh"), {
+  draft: fillingNames.draft,
+  replacing: fillingNames.replacing,
+  manifest: fillingNames.manifest,
+});
 
 export function toStreamOrder(request: AccessRequest, session: string): Extract<StreamOrder, { t: "exec" }> {
   if (request.t === "exec") return request;

@@ -1,22 +1,12 @@
 /** Answers the question `network-connect`: one TCP connection to an instance, closed before anything is sent. */
 import { isInSubnet, parseIp, parseSubnet } from "@aether/core/internal/kernel/ip";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { ConnectAnswer, ConnectRequest } from "@aether/core/internal/network/protocol/report";
 import type { NetworkPlan } from "./ports.ts";
 import type { Programs } from "./programs.ts";
 import { taskNamespace } from "./router/names.ts";
 
-const timeoutMs = 3_000;
-
-/** A process of its own, since a thread of Node.js cannot enter a namespace. It prints the outcome and the milliseconds. */
-const script = `
-const [host, port, localAddress] = process.argv.slice(1);
-const startedAt = performance.now();
-const end = (outcome) => process.stdout.write(outcome + " " + Math.round(performance.now() - startedAt), () => process.exit());
-require("node:net")
-  .connect({ host, port: Number(port), localAddress, timeout: ${timeoutMs} })
-  .on("connect", () => end("connected"))
-  .on("timeout", () => end("timed-out"))
-  .on("error", ({ code }) => end(code === "ECONNREFUSED" ? "refused" : "unreachable"));`;
+const script = embed(import.meta.url, "./connect.program.ts");
 
 /** `router` is the name of the router's namespace. Only a task with a veth has a namespace to call from; for others the node calls. */
 export async function tryConnection(

@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Logins, type Terminal } from "@aether/cloud/internal/hosts/logins";
 import type { ProvisioningRequest } from "@aether/core/internal/bundles/provisioning/routes";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { startProgram, type Environment, type Program } from "@aether/system/internal/start-program";
 import { PushFault } from "../push/fault.ts";
 
@@ -25,10 +26,7 @@ export interface OpenLogins {
   readonly close: () => Promise<void>;
 }
 
-/** ssh-add asks again and again for a wrong passphrase, until it gets an empty one. */
-const askpassScript = `#!/bin/sh
-case "$1" in "Bad passphrase"*) echo ;; *) printf '%s\\n' "$AETHER_ANSWER" ;; esac
-`;
+const askpassScript = embed(import.meta.url, "./askpass.sh");
 const agentCommand = 'echo ready; cat >/dev/null; kill "$SSH_AGENT_PID"';
 const hostAlias = "confirmed-host";
 const agentMs = 30_000;

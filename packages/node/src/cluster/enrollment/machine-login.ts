@@ -7,6 +7,8 @@
 import { dirname } from "node:path";
 import type { Labels } from "@aether/cloud/internal/contract/provider";
 import { preamble, writeFile } from "@aether/cloud/internal/hosts/scripts";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { sshAuthority, sshPublicKey, type SshKey } from "../../base/pki/ssh-keys.ts";
 import { paths } from "./start-script.ts";
 import type { CloudConfig } from "./user-data.ts";
@@ -61,31 +63,10 @@ AuthorizedKeysCommand /bin/sh ${loginPaths.keysCommand}
 AuthorizedKeysCommandUser root
 `;
 
-/** In a certificate, as hex: the extension that marks a CA, and what precedes the 65 bytes of a P-256 key (RFC 5280, RFC 5480). */
-const derOfCaConstraint = "551d130101ff040830060101ff";
-const derBeforePoint = "2a8648ce3d030107034200";
-/** What precedes those bytes in a line of OpenSSH. It encodes 39 bytes, so their own Base64 can follow it. */
-const sshBeforePoint = "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABB";
-
-/**
- * Prints the authorized keys: the CAs in a member's `ca.pem` and rotation file, or in an agent's identity. The last two are JSON, and an
- * agent's also has its own certificate. The login must work on a full disk and with damaged files, so no failure ends the script.
- * It uses neither openssl nor Node: where one was missing, the machine would go on admitting a retired CA.
- */
-const keysCommand = String.raw`root=$AETHER_ROOT
-state=$root${paths.state}
-kept=$root${loginPaths.authorities}
-keys=$(cat "$state/ca.pem" "$state/node.pem.rotation" "$state/agent.json" 2>/dev/null |
-  tr -d '\n' | sed 's/\\n//g' | grep -ao 'BEGIN CERTIFICATE-----[^-]*' | cut -d- -f6 | while read -r body; do
-    hex=$(echo "$body" | base64 -d | od -An -v -tx1 | tr -d ' \n')
-    echo "$hex" | grep -q ${derOfCaConstraint} || continue
-    digits=$(printf %s "$hex" | sed 's/.*${derBeforePoint}//' | wc -c)
-    echo "${sshBeforePoint}$(echo "$body" | base64 -d | tail -c $((digits / 2)) | head -c 65 | base64 -w0)"
-  done)
-[ -n "$keys" ] || keys=$(cat "$kept")
-[ "$keys" = "$(cat "$kept")" ] || { echo "$keys" >"$kept.$$" && sync "$kept.$$" && mv "$kept.$$" "$kept"; }
-echo "$keys" | sed 's/^/cert-authority /'
-`;
+const keysCommand = fillScript(embed(import.meta.url, "./authorized-keys.sh"), {
+  state: paths.state,
+  kept: loginPaths.authorities,
+});
 
 /** The unit is `ssh` on Debian and Ubuntu, and `sshd` elsewhere. A reload keeps open sessions. */
 const reloadSshd = "systemctl try-reload-or-restart ssh.service || systemctl try-reload-or-restart sshd.service";
@@ -96,19 +77,8 @@ ${writeFile(loginPaths.hostKey, "0600", privateKey)}${writeFile(`${loginPaths.ho
 sync ${dirname(loginPaths.hostKey)}
 ${reloadSshd}`;
 
-/**
- * The host key comes into force last, so a command that has verified it finds the user. On an image without sudo the user gets root's id.
- * The password "*" matches nothing, whereas the default "!" would lock the account. AETHER_ROOT marks a test's machine.
- */
-const setupScript = `[ -z "\${AETHER_ROOT:-}" ] && [ -f /etc/ssh/sshd_config ] || exit 0
-PATH=$PATH:/usr/sbin:/sbin
-if command -v sudo >/dev/null; then
-  (umask 337; echo '${loginUser} ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/${loginUser})
-else
-  set -- -o -u 0
-fi
-useradd --system -m -s /bin/bash -p '*' "$@" ${loginUser}
-mkdir -p /etc/ssh/sshd_config.d
-ln -sf ${loginPaths.sshdConfig} /etc/ssh/sshd_config.d/00-aether.conf
-grep -q '^Include /etc/ssh/sshd_config.d/' /etc/ssh/sshd_config || sed -i '1i Include ${loginPaths.sshdConfig}' /etc/ssh/sshd_config
-${reloadSshd}`;
+const setupScript = fillScript(embed(import.meta.url, "./set-up-login.sh"), {
+  user: loginUser,
+  config: loginPaths.sshdConfig,
+  reload_sshd: reloadSshd,
+});

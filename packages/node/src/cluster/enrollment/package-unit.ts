@@ -10,7 +10,11 @@ import {
   packageStateFolder,
 } from "@aether/core/internal/config/package-script";
 import { wantsPackages, type WantedPackages } from "@aether/core/internal/config/package-settings";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { paths } from "./start-script.ts";
+
+const packageUnitSource = embed(import.meta.url, "./package-unit.sh");
 
 interface Setup {
   readonly write_files: readonly { readonly path: string; readonly permissions: string; readonly content: string }[];
@@ -37,27 +41,13 @@ export function withPackages(config: Setup, wanted: WantedPackages, role: "membe
   };
 }
 
-/**
- * The list is stored before the first attempt: after a power cut a program may exist although its package is only half installed. The thirty
- * attempts take a day, and begin again at each boot until one succeeds.
- */
-export const packageUnitScript = (wanted: WantedPackages, stateFolder?: string): string => `#!/bin/sh
-${findPackagesScript(wanted)}
-${installFunction(stateFolder)}
-mkdir -p "$state"
-[ -e "$0.tried" ] || : >"$state/${firstAttemptFile}"
-[ -s "$0.list" ] || { echo "$packages" >"$0.list"; sync "$0.list"; }
-for attempt in $(seq 30); do
-  install_packages $(cat "$0.list")
-  result=$?
-  : >"$0.tried"
-  rm -f "$state/${firstAttemptFile}"
-  [ $result != 0 ] || exec systemctl -q disable --no-reload ${unitName}
-  ls "$state" | sed -n 's/^failed[.]//p' >"$0.list"
-  sleep $((attempt * attempt * 10))
-done
-exit 1
-`;
+export const packageUnitScript = (wanted: WantedPackages, stateFolder?: string): string =>
+  fillScript(packageUnitSource, {
+    first_attempt: firstAttemptFile,
+    unit: unitName,
+    find_packages: findPackagesScript(wanted),
+    install_function: installFunction(stateFolder),
+  });
 
 /** A unit counts as started when its ExecStartPost has ended. */
 const renderUnit = (agentUnit: string): string => `[Unit]

@@ -3,11 +3,17 @@
  * The bundle is the archive with Node and aetherd. The join file tells a member's machine which node it is to become. Releases up to 0.2.0
  * read only its version 1.
  */
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { agentServiceSettings } from "../../base/process/agent-unit.ts";
 import { exitCodes, finalExitCodes } from "../../base/process/exit-codes.ts";
-import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
+import { agentNodeOptions } from "../../base/process/node-options.ts";
 import type { JoinFileVersion } from "./join-file.ts";
+
+const startSource = embed(import.meta.url, "./start/start.sh");
+const fetchFromUrlSource = embed(import.meta.url, "./start/fetch-from-url.sh");
+const fetchFromMembersSource = embed(import.meta.url, "./start/fetch-from-members.sh");
+const checkNodeSource = embed(import.meta.url, "./start/check-node.sh");
 
 /** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
 export interface Bundle {
@@ -61,29 +67,12 @@ export const joinFileNames = {
 /** The file in {@link paths}.home that says which bundle lies there, written last. */
 export const bundleMark = ".sha256";
 
-/**
- * The text of start.sh. Without an argument it makes the user, gives it the join file and starts the unit. The unit first runs `start.sh
- * bundle`, which fetches and unpacks the bundle, so that a machine whose first start was cut short goes on at the next.
- * For tests, AETHER_ROOT puts all paths below that folder, and no user is made. AETHER_RETRY_S is the seconds between two tries to fetch.
- */
-export const startScript = (source: ProgramSource, as: StartAs = 1): string => `#!/bin/sh
-set -eu
-umask 022
-root=\${AETHER_ROOT:-}
-home=$root${paths.home}
-${bundleFunction(source)}
-
-if [ "\${1:-}" = bundle ]; then
-  bundle
-  exit
-fi
-${as === "any-release" ? runAnyRelease() : ""}if [ -z "$root" ]; then
-  id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
-${as === "agent" ? "" : `  chown aether "$root${as === 1 ? paths.birth : paths.join}"\n`}fi
-systemctl daemon-reload
-systemctl enable aetherd.service
-systemctl start --no-block aetherd.service
-`;
+export const startScript = (source: ProgramSource, as: StartAs = 1): string =>
+  fillScript(startSource, {
+    bundle_function: bundleFunction(source),
+    run_any_release: as === "any-release" ? runAnyRelease : "",
+    give_join_file: as === "agent" ? "" : `chown aether "$root${as === 1 ? paths.birth : paths.join}"`,
+  });
 
 /** Defines the shell function `bundle`, which returns when the program is installed. */
 function bundleFunction(source: ProgramSource): string {
@@ -91,123 +80,25 @@ function bundleFunction(source: ProgramSource): string {
   return source !== null && "members" in source ? fetchFromMembers(source) : fetchFromUrl(source);
 }
 
-const logFunction = `say() { echo "aether: $*" >&2; }`;
-const isInstalled = `[ -x "$home/bin/node" ] && [ -f "$home/aetherd.js" ]`;
+const fetchFromUrl = (bundle: Bundle | null): string =>
+  fillScript(fetchFromUrlSource, { url: bundle?.url ?? "", sha: bundle?.sha256 ?? "" });
 
-const fetchFromUrl = (bundle: Bundle | null): string => `url=${quoted(bundle?.url ?? "")}
-sha=${quoted(bundle?.sha256 ?? "")}
+const awaitBootstrap = embed(import.meta.url, "./start/await-bootstrap.sh");
 
-${logFunction}
-
-fetch() {
-  if command -v curl >/dev/null 2>&1; then
-    curl -fsSL --connect-timeout 20 --max-time 600 -o "$1" "$url"
-  elif command -v wget >/dev/null 2>&1; then
-    wget -q -T 60 -t 1 -O "$1" "$url"
-  else
-    python3 -c 'import shutil, sys, urllib.request as r
-shutil.copyfileobj(r.urlopen(sys.argv[1], timeout=60), open(sys.argv[2], "wb"))' "$url" "$1"
-  fi
-}
-
-bundle() {
-  if [ -z "$url" ]; then
-    ${isInstalled} && return 0
-    say "there is no bundle in $home and no bundle_url says from where"
-    return 1
-  fi
-  [ "$(cat "$home/${bundleMark}" 2>/dev/null)" = "$sha" ] && return 0
-  new=$home.new
-  file=$home.tar.gz
-  mkdir -p "$(dirname "$home")"
-  tries=0
-  until fetch "$file" && [ "$(sha256sum <"$file" | cut -c1-64)" = "$sha" ]; do
-    rm -f "$file"
-    tries=$((tries + 1))
-    say "the bundle was not had, or has another digest than $sha (try $tries of 30)"
-    [ "$tries" -lt 30 ] || return 1
-    sleep "\${AETHER_RETRY_S:-10}"
-  done
-${unpackLines("-xzf")}
-}`;
-
-const awaitBootstrap = `${logFunction}
-bundle() {
-  ${isInstalled} || say "waiting for aether cluster bootstrap to send the program over ssh"
-  until ${isInstalled}; do sleep 1; done
-}`;
-
-/**
- * The machine cannot verify a member's certificate yet. The digest vouches for the program, and the token in the path is good for nothing
- * else. Python is wherever cloud-init is. The unit's time limit ends the loop.
- */
-const fetchFromMembers = ({ members, path, sha256 }: MembersProgram): string => `sha=${quoted(sha256)}
-${logFunction}
-fetch() {
-  if command -v curl >/dev/null 2>&1; then
-    curl -fsSgk --noproxy '*' --connect-timeout 5 --speed-time 60 -o "$file" "$1"
-  else
-    no_proxy='*' python3 -c 'import shutil, ssl, sys, urllib.request as r
-shutil.copyfileobj(r.urlopen(sys.argv[1], timeout=60, context=ssl._create_unverified_context()), sys.stdout.buffer)' "$1" >"$file"
-  fi
-}
-bundle() {
-  ${isInstalled} && return 0
-  new=$home.new
-  file=$home.tar
-  mkdir -p "$(dirname "$home")"
-  while :; do
-    for member in ${members.map(quoted).join(" ")}; do
-      fetch "https://$member"${quoted(path)} && [ "$(sha256sum <"$file" | cut -c1-64)" = "$sha" ] && break 2
-      say "the member at $member has not sent the program with the digest $sha"
-    done
-    sleep "\${AETHER_RETRY_S:-5}"
-  done
-${unpackLines("-xf")}
-}`;
-
-const unpackLines = (tarOptions: string): string => `  rm -rf "$new"
-  mkdir "$new"
-  tar ${tarOptions} "$file" -C "$new" --strip-components=1 --no-same-owner
-  echo "$sha" >"$new/${bundleMark}"
-  find "$new" -type f -exec sync {} +
-  rm -rf "$home"
-  mv "$new" "$home"
-  rm -f "$file"`;
+const fetchFromMembers = ({ members, path, sha256 }: MembersProgram): string =>
+  fillScript(fetchFromMembersSource, { sha: sha256, path, members });
 
 /**
  * Makes `start.sh bundle` end by running the bundle's Node. The bundle stays if that fails, or each restart of the unit would download it
  * again. It is no part of {@link startScript}, whose text must stay that of earlier releases.
  */
-export const addNodeCheck = (script: string): string =>
-  script.replace(
-    "  bundle\n  exit\n",
-    () => `  bundle
-  "$home/bin/node" --version >/dev/null && exit
-  say "the bundle does not run on this machine ($(uname -m)); make it with: aether cloud bundle FILE --arch $(uname -m)"
-  exit 1
-`,
-  );
+export const addNodeCheck = (script: string): string => script.replace("  bundle\n  exit\n", () => `  ${checkNodeSource}`);
 
 /** Cuts from a text with {@link startScript}, also a quoted one, the lines that run only with a `bundle_url`. */
 export const removeDownload = (text: string): string =>
   text.replaceAll(/^fetch\(\) \{\n.*?^\}\n/gms, "").replaceAll(/^ {2}\[ "\$\(cat "\$home\/.*?^(?=\}\n)/gms, "");
 
-/**
- * `start.sh run`, as the unit's user: asks `aetherd --help` whether it knows --join, and else converts the join file to version 1. Every
- * aetherd reads version 1, so it does no harm if --help fails.
- */
-const runAnyRelease = (): string => `if [ "\${1:-}" = run ]; then
-  set -- "$home/bin/node" ${daemonNodeOptions.join(" ")} "$home/aetherd.js"
-  case $("$@" --help </dev/null || true) in *--join*) exec "$@" --join "$root${paths.join}" ;; esac
-  older=$root${paths.state}/join-v1.json
-  if [ ! -s "$older" ]; then
-    (umask 077 && sed 's/"version":2/"version":1/; s/"token":/"ticket":/' "$root${paths.join}" >"$older")
-    sync "$older"
-  fi
-  exec "$@" ${joinFileNames[1].option} "$older"
-fi
-`;
+const runAnyRelease = embed(import.meta.url, "./start/run-any-release.sh");
 
 export const aetherdLine = (nodeOptions: readonly string[]): string =>
   [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");

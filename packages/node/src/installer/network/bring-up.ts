@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
 import type { Host } from "../../host/boot/host.ts";
 import { findNics } from "../../host/hardware/nics.ts";
@@ -79,28 +80,7 @@ export function addressSteps(
   return { holder: next, steps };
 }
 
-/** Called by udhcpc. Each interface has a default route with a metric of its own, and its own part of resolv.conf. */
-const leaseScript = `#!/bin/sh
-case $1 in bound | renew) ;; *) exit 0 ;; esac
-ip -4 addr show dev "$interface" | grep -qF "inet $ip/" || {
-  ip -4 addr flush dev "$interface"
-  ip addr add "$ip/\${mask:-24}" dev "$interface"
-}
-metric=$(cat "/sys/class/net/$interface/ifindex")
-set -f -- $staticroutes
-[ $# != 0 ] || [ -z "$router" ] || set -- 0.0.0.0/0 "\${router%% *}"
-while [ $# -ge 2 ]; do
-  [ "$2" = 0.0.0.0 ] || ip route replace "$2" dev "$interface" metric "$metric"
-  ip route replace "$1" via "$2" dev "$interface" metric "$metric"
-  shift 2
-done
-{
-  for server in $dns; do echo "nameserver $server"; done
-  [ -z "\${search:-$domain}" ] || echo "search \${search:-$domain}"
-} >"/run/resolv.$interface"
-set +f
-cat /run/resolv.* >/etc/resolv.conf
-`;
+const leaseScript = embed(import.meta.url, "./dhcp-lease.sh");
 
 /** Returns a function that sets up the NICs that have appeared since its last call, and names them. */
 export function createNicActivator(

@@ -1,10 +1,14 @@
 /** The files of cloud-init's NoCloud data source (the seed), which set up the host and its agent at first boot. The YAML is written as JSON. */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { machineFilePath } from "@aether/core/internal/metal/install-protocol/calls";
 import { dirname } from "node:path";
 import { netplan } from "../network/system-network.ts";
 import type { Identity } from "./identity.ts";
+
+const firstBootSource = embed(import.meta.url, "./first-boot.sh");
 
 export const programFolder = "opt/aether";
 /** The agent's files in the generic image's {@link programFolder}. The seed carries them under the same paths. */
@@ -55,24 +59,16 @@ const vendorData = ({ bootcmd, ...config }: { readonly bootcmd: readonly string[
 const yaml = (value: object): string =>
   `${JSON.stringify(value, null, 1).replaceAll(/[^\n -~]/gu, (one) => `\\U${(one.codePointAt(0) ?? 0).toString(16).padStart(8, "0")}`)}\n`;
 
-/** The script that installs the agent. The machine file comes last, whole or not at all: it marks the work as done. */
 function firstBoot({ agentFiles }: Identity): string {
   const copies = agentFiles.map(({ path, isSecret = false }, at) => {
     const folder = `install -d -m ${isSecret ? 700 : 755} ${quoted(dirname(path))}`;
     return `${folder}\ninstall -m ${isSecret ? 600 : 644} identity/${at} ${quoted(path === machineFilePath ? `${path}.new` : path)}`;
   });
-  return `set -eu
-cd ${seedFolder}
-${agentProgram.map((file) => `install -D -m ${file.startsWith("bin/") ? 755 : 644} ${programFolder}/${file} /${programFolder}/${file}`).join("\n")}
-install -m 644 ${programFolder}/aether-agent.service /etc/systemd/system/
-${copies.join("\n")}
-systemctl enable aether-agent.service
-sync
-mv ${machineFilePath}.new ${machineFilePath}
-sync
-systemctl restart --no-block aether-agent.service
-rm -r identity opt
-cd /
-umount ${seedFolder}
-`;
+  return fillScript(firstBootSource, {
+    seed: seedFolder,
+    program_folder: programFolder,
+    program_files: agentProgram,
+    machine_file: machineFilePath,
+    copy_identity: copies,
+  });
 }

@@ -1,6 +1,7 @@
 /** Installs NixOS with plain Nix, which `aether image build --nix` puts into a root of its own. It does the work of nixos-install(8). */
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { lockFlakeWords, nixFeatures, systemInstallable } from "@aether/core/internal/metal/objects/flake";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Host } from "../../host/boot/host.ts";
@@ -8,24 +9,7 @@ import type { Host } from "../../host/boot/host.ts";
 export const nixRootFolder = "opt/nix-root";
 const profile = "/nix/var/nix/profiles/system";
 
-/**
- * $1: the root; then pairs of a folder and its place in the root; `--`; the command. The root is mounted on itself because Nix's sandbox
- * calls pivot_root(2), which fails in an initramfs. Its builders write to a pseudoterminal. All mounts end with the namespace.
- */
-const enterScript = `umask 022
-root=$1
-shift
-mount -o rbind "$root" "$root"
-set -- /dev dev /proc proc /sys sys "$@"
-while [ "$1" != -- ]; do
-  mkdir -p "$1" "$root/$2"
-  mount -o rbind "$1" "$root/$2"
-  shift 2
-done
-shift
-mkdir -p "$root/dev/pts"
-mount -t devpts devpts "$root/dev/pts"
-exec chroot "$root" "$@"`;
+const enterScript = embed(import.meta.url, "./enter-root.sh");
 
 const enter = (root: string, binds: Readonly<Record<string, string>>, ...settings: string[]): readonly string[] => [
   "env",

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import type { Metafile, Plugin } from "esbuild";
+import { embedPrograms } from "../../base/build/embed-programs.ts";
 
 const at = (file: string): string => join(import.meta.dirname, "../../../page", file);
 
@@ -70,7 +71,7 @@ export async function bundleFiles(
   const { outputFiles, metafile } = await build({
     absWorkingDir: join(import.meta.dirname, "../../../../.."),
     entryPoints,
-    plugins,
+    plugins: [embedPrograms, ...plugins],
     loader: { ".html": "copy", ".svg": "copy" },
     outdir: "page",
     bundle: true,

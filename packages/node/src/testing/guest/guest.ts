@@ -12,6 +12,7 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { build } from "esbuild";
+import { embedPrograms } from "../../base/build/embed-programs.ts";
 
 export interface Guest {
   /** Runs a script as root in /payload, one at a time. Resolves with its output, and rejects with it when a command fails. */
@@ -50,6 +51,7 @@ export async function bootGuest(options: GuestOptions): Promise<Guest> {
   const bundles = { bundle: true, platform: "node", format: "esm", entryNames: "[name]" } as const;
   await build({
     ...bundles,
+    plugins: [embedPrograms],
     entryPoints: [...programs],
     outdir: folder,
     outExtension: { ".js": ".mjs" },

@@ -13,19 +13,11 @@ import { renderRelayConfiguration } from "../ingress/haproxy/configuration.ts";
 import { Haproxy, haproxyObstacle } from "../ingress/haproxy/haproxy.ts";
 import { proxyUids } from "../ingress/network-ports.ts";
 import type { ProxyRouting, ProxyTable } from "../ingress/ports.ts";
+import { spawnGuarded } from "../ingress/guard.ts";
 import { waitUntil, type ProxyFolder } from "../ingress/proxy-folder.ts";
 import { httpRelayFolder } from "./kernel.ts";
 import type { Forward } from "./table.ts";
 
-/** It ends with HAProxy, and ends HAProxy when the agent's data folder (the first argument) is gone. */
-const guardScript = `trap '' HUP
-owner=$1
-shift
-{ "$@"; kill -s KILL 0; } &
-trap 'kill -s KILL 0' EXIT TERM INT
-echo -1000 2>/dev/null >/proc/self/oom_score_adj
-while [ -d "$owner" ]; do command eval "sleep 1"; done
-`;
 const listenerFile = "listener.json";
 const startMs = 5_000;
 const retryMs = 60_000;
@@ -93,7 +85,7 @@ export class HttpRelay {
     const haproxy = (this.#haproxy = this.#openDriver());
     const command = await haproxy.prepare(tableOf(listener, routings));
     folder.write(listenerFile, JSON.stringify(listener));
-    folder.spawn("proxy", guardScript, [folder.dataDir, ...command]);
+    spawnGuarded(folder, { policy: "once" }, command);
     const isInTime = await waitUntil(async () => !folder.runs("proxy") || (await succeeds(haproxy.ping())), startMs);
     if (isInTime && folder.runs("proxy")) return listener;
     throw new Error(`HAProxy does not start: ${folder.lastWordsOf("proxy") || "it says nothing"}`);

@@ -1,16 +1,10 @@
 /** The relay as the agent sees it: a process in a session of its own, which outlives the agent and is started again when it dies. */
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { exchange } from "../ingress/control-socket.ts";
+import { spawnGuarded } from "../ingress/guard.ts";
 import { waitUntil, type ProxyFolder } from "../ingress/proxy-folder.ts";
 import { controlSocket, tableFile, trafficSocket, type RelayTable } from "./table.ts";
 
-/** Starts the relay again whenever it exits, until the agent's data folder (the first argument) is gone. */
-const guardScript = `trap '' HUP
-data=$1
-shift
-echo -1000 2>/dev/null >/proc/self/oom_score_adj
-while [ -d "$data" ]; do "$@" 2>proxy.log; sleep 0.2; done
-`;
 const startMs = 20_000;
 /** On a slow and busy host a start can take longer than one wait. To end the relay then would start it again for ever. */
 const slowStartMs = 300_000;
@@ -34,7 +28,7 @@ export async function applyToRelay(
   folder.write(tableFile, JSON.stringify(table));
   if (!folder.runs("proxy")) {
     await folder.end("proxy", 0);
-    folder.spawn("proxy", guardScript, [table.dataDir, ...command]);
+    spawnGuarded(folder, { policy: "restart" }, command);
     startedAt.set(folder, performance.now());
   }
   let faults: readonly string[] = [];

@@ -10,6 +10,7 @@ import { answerMs } from "./control-socket.ts";
 import { obstacleAt } from "./free-port.ts";
 import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
 import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
+import { spawnGuarded } from "./guard.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 import { VirtualAddressController } from "./virtual-address.ts";
 
@@ -31,23 +32,6 @@ interface Started {
   readonly settings: Omit<ProxyTable["settings"], "virtual">;
   readonly until: number;
 }
-
-/**
- * The file `lease` holds the end of the lease in hundredths of a second since the boot, like /proc/uptime without its point. Whatever ends
- * the guard's loop kills the whole process group, and so does the end of the proxy.
- * The first argument is the agent's data folder: once that is deleted, no agent would ever end the proxy. The others are the proxy's
- * command.
- */
-const guardScript = `trap '' HUP
-owner=$1
-shift
-leased() { read -r now _ </proc/uptime && read -r until <lease && [ "\${now%.*}\${now#*.}" -lt "$until" ]; }
-leased || { echo "its lease has ended" >&2; exit; }
-{ "$@"; kill -s KILL 0; } &
-trap 'kill -s KILL 0' EXIT TERM INT
-echo -1000 2>/dev/null >/proc/self/oom_score_adj
-while leased && [ -d "$owner" ]; do command eval "sleep 0.5"; done
-`;
 
 /** A slow host that starts its member and its agent too needs minutes. To end the proxy sooner would start it again for ever. */
 const startMsMax = 300_000;
@@ -99,7 +83,7 @@ export class GuardedProxy implements ProxyProcess {
     this.#started = { kind, settings, until: 0, program };
     // Write the lease first: the guard exits at once without one.
     this.renew(until);
-    folder.spawn("proxy", guardScript, [folder.dataDir, ...command]);
+    spawnGuarded(folder, { policy: "leased" }, command);
     await this.#awaitAnswer(program, interruption);
   }
 

@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { writeAtomicallySync } from "@aether/system/internal/durable-file";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
@@ -18,8 +19,7 @@ export type GroupName = "proxy" | "keepalived";
 const pollMs = 10;
 const pollMsMax = 500;
 const killMs = 3_000;
-/** The start of every script. It joins the cgroup in $1, which outlives the agent's unit, and waits for a line that says its pid is recorded. */
-const opening = `[ -z "$1" ] || echo 0 >"$1/cgroup.procs"\nshift\nread -r _ || exit\n`;
+const opening = embed(import.meta.url, "./helper-opening.sh");
 
 export class ProxyFolder {
   readonly path: string;

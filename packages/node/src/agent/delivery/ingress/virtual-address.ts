@@ -2,34 +2,15 @@
 import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
-import { livesFunction, sendSignal } from "../../workloads/runtime/processes.ts";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { sendSignal } from "../../workloads/runtime/processes.ts";
+import { spawnGuarded } from "./guard.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 
 const startMs = 1_000;
 const restartMs = 4_000;
 
-/**
- * Ends keepalived when the proxy ends, also without an agent. It removes the address itself, which a killed keepalived would leave behind.
- * The arguments are the pid and the start time of the proxy's process group leader, the address, and its device.
- */
-const guardScript = `trap '' HUP
-trap 'leaving=1' TERM INT
-${livesFunction}
-keepalived --dont-fork --log-console --no-syslog --vrrp --use-file "$PWD/keepalived.conf" \\
-  --pid "$PWD/vrrp-parent" --vrrp_pid "$PWD/vrrp" 2>keepalived.log &
-child=$!
-while [ -z "$leaving" ] && lives "$1" "$2" && lives "$child"; do sleep 0.2; done 2>/dev/null
-kill -s TERM "$child" 2>/dev/null
-ip address del "$3/32" dev "$4" 2>/dev/null
-wait
-kill -s KILL 0
-`;
-
-/**
- * keepalived's track script, which fails when the routes are stale: the agent's lease, whose end is in the file fresh.until, has run out.
- * The script reads the clock itself, so it also fails when the agent has died.
- */
-const freshScript = `read -r now _ </proc/uptime && read -r until <"$0.until" && [ "\${now%.*}\${now#*.}" -lt "$until" ]\n`;
+const freshScript = embed(import.meta.url, "./routes-are-fresh.sh");
 
 /**
  * Entrances of equal priority do not preempt each other, so the address moves when its holder fails, after three missed advertisements. Stale
@@ -65,6 +46,11 @@ vrrp_instance aether {
   }
 }
 `;
+
+const keepalivedCommand = ({ pathOf }: ProxyFolder): readonly string[] => [
+  ...["keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp"],
+  ...["--use-file", pathOf("keepalived.conf"), "--pid", pathOf("vrrp-parent"), "--vrrp_pid", pathOf("vrrp")],
+];
 
 export class VirtualAddressController {
   readonly #folder: ProxyFolder;
@@ -103,7 +89,7 @@ export class VirtualAddressController {
     for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
     this.#configure(virtual, device);
     folder.write("virtual.json", wanted);
-    folder.spawn("keepalived", guardScript, [String(proxy.pid), String(proxy.start), virtual.address, device]);
+    spawnGuarded(folder, { policy: "address", proxy, address: virtual.address, device }, keepalivedCommand(folder));
     this.#spawned = { at: performance.now(), beside: proxy.pid };
     await waitUntil(() => folder.read("vrrp") !== "" || !folder.runs("keepalived"), startMs);
     return this.#faults();

@@ -1,4 +1,5 @@
 /** A cover is a file in memory that tells the deadman how to end one run of a singleton, so that the deadman never needs the data disk. */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { pidFile } from "../../workloads/runtime/container/podman.ts";
 import { signalFile } from "../../workloads/runtime/container/stop-signal.ts";
@@ -6,6 +7,8 @@ import type { Whereabouts } from "../../workloads/runtime/guard.ts";
 import { runPath } from "../../workloads/runtime/launcher.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { powerButtonCommand } from "../../workloads/runtime/vm/power-button.ts";
+
+const stopDockerContainerSource = embed(import.meta.url, "./stop-docker-container.sh");
 
 /** The cover's shell variables. The caller adds `since`, `start` and `pid`, which are known only once the process exists. */
 export function renderCoverScript(task: Task, { cgroups, mark, daemonCgroup }: Whereabouts): string {
@@ -28,7 +31,7 @@ export function renderCoverScript(task: Task, { cgroups, mark, daemonCgroup }: W
 const podmanEnded = 'inner=; read -r inner <"$pidfile"; [ -n "$inner" ] && ! lives "$inner"';
 const dockerEnded = '[ -z "$found" ] && read -r _ used <"$cgroup/cpu.stat" && [ "$used" -gt 0 ]';
 
-/** The shell command that asks the task to stop. `aside`, `contained` and `group` are shell functions of script.ts. */
+/** The shell command that asks the task to stop. `aside`, `contained` and `group` are shell functions of deadman.sh. */
 function renderStopRequest(task: Task): string {
   const { kind, vm, stop } = task.template;
   if (vm !== undefined) return `aside ${quoted(powerButtonCommand(vm.engine, runPath(task)).map(quoted).join(" "))}`;
@@ -42,15 +45,4 @@ function renderSignal(task: Task): string {
   return `stopsignal=${quoted(task.template.stop.signal.slice("SIG".length))}; [ ! -s ${file} ] || read -r stopsignal <${file}`;
 }
 
-/**
- * For a container of Docker, whose daemon may hang. It keeps a start that is under way from making the container's cgroup, and signals the
- * process that is number 1 in the container. It forks nothing.
- */
-const renderDaemonStopRequest = (task: Task): string =>
-  [
-    renderSignal(task),
-    'echo 0 >"$cgroup/cgroup.max.descendants"',
-    'for procs in "$cgroup"/*/cgroup.procs "$cgroup"/*/*/cgroup.procs; do while read -r inner; do while read -r key _ inside',
-    'do [ "$key$inside" != NSpid:1 ] || kill -s "$stopsignal" "$inner"',
-    'done <"/proc/$inner/status"; done <"$procs"; done',
-  ].join("; ");
+const renderDaemonStopRequest = (task: Task): string => `${renderSignal(task)}; ${stopDockerContainerSource}`;

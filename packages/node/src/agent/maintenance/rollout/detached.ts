@@ -9,6 +9,7 @@ import { mkdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { ifMissing, listFolder, readIfThere, writeAtomically } from "@aether/system/internal/durable-file";
 import { isAlive, maskedDescriptors, processOf, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
@@ -17,14 +18,7 @@ import type { Command } from "./driver.ts";
 const outputBytesMax = 16_384;
 const pollMs = 100;
 
-/**
- * The script waits for a line on stdin, sent after `pid` is written, so the next agent finds every command that runs. It resets the umask,
- * because the agent's would make the installed files unreadable to other users.
- */
-const script = `read -r go || exit
-umask 022
-"$@" </dev/null >"$0/output" 2>&1
-echo $? >"$0/exit"`;
+const script = embed(import.meta.url, "./detached.sh");
 
 /** NixOS has its programs in the last folder. */
 export const commandEnvironment = (more: Command["environment"] = {}): Record<string, string> => ({

@@ -6,23 +6,12 @@ import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readlink, symlink } from "node:fs/promises";
 import { join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { errnoOf, ifMissing } from "@aether/system/internal/durable-file";
-import { livesFunction } from "../../workloads/runtime/processes.ts";
 import { DetachedCommands } from "./detached.ts";
 import type { TrialTimer } from "./ports.ts";
 
-/**
- * $1: seconds, $2: the link, $3: the folder of the driver's commands. An activation that hangs holds locks that the way back needs. A full
- * disk, on which no link can be made, does not hold it back.
- */
-const script = `${livesFunction}
-sleep "$1"
-ln -s fired "$2" 2>/dev/null || [ ! -L "$2" ] || exit 0
-for file in "$3"/*/pid; do
-  { read -r pid start <"$file" && lives "$pid" "$start" && kill -s KILL -- "-$pid"; } 2>/dev/null
-done
-shift 3
-exec "$@"`;
+const script = embed(import.meta.url, "./rollback-timer.sh");
 
 /** `folder` is of this boot. */
 export function openTimer(folder: string, commands: DetachedCommands): TrialTimer {

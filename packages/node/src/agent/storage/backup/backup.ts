@@ -3,6 +3,8 @@
  * The writer is the instance that uses the volume, if one runs. Hooks are commands that run before and after the backup, to make its data
  * consistent.
  */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent, isFolder } from "../drivers/folder-content.ts";
@@ -21,6 +23,8 @@ import { listed, listIfThere } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { takeSnapshotInStep } from "./set-snapshot.ts";
+
+const inFolderWithoutLinksSource = embed(import.meta.url, "./in-folder-without-links.sh");
 
 /** The dot keeps this name apart from operators' snapshots. It is fixed, because at the same path restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
@@ -211,10 +215,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
 
 /** Shell scripts that restic is run through. $0 is the path of the data, and "$@" is restic's command. */
 const inFolder = 'cd -- "$0" && exec "$@"';
-/** restic opens files by their paths. An instance that replaces a folder by a link meanwhile would lead it to the node's files. */
-const inFolderWithoutLinks = `exec unshare --mount --propagation slave sh -c '
-  if mount --bind -o nosymfollow -- "$0" "$0" && findmnt -no OPTIONS -T "$0" | grep -q nosymfollow; then ${inFolder}; fi
-  echo "Fatal: the live files of a tenant need Linux 5.10 and util-linux 2.38; write method = \\"snapshot\\"" >&2; exit 1' "$0" "$@"`;
+const inFolderWithoutLinks = `exec unshare --mount --propagation slave sh -c ${quoted(inFolderWithoutLinksSource)} "$0" "$@"`;
 /**
  * Gives restic the file as its standard input. A pipe would not do: restic would take the death of the program that fills it for the end of
  * the data.

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { runTool, toolEnvironment } from "../../workloads/runtime/tool.ts";
 
 /** Resolves with the fault, or with "" when all is written. It consumes `input`, whose writer gets SIGPIPE after a fault. */
@@ -18,19 +19,7 @@ export async function writeSparse(input: Readable, file: string): Promise<string
   }
 }
 
-/**
- * Punching changes a file's time, and needs the right to write. A file system that has no holes keeps the zeros. Older Rust coreutils refuse
- * a name that is not UTF-8, so a descriptor names the file. One that its owner cannot read keeps its zeros too.
- */
-const digEach = `file=/proc/self/fd/3
-for name; do
-  [ -r "$name" ] || continue
-  exec 3<"$name"
-  time=$(stat -L -c %y -- "$file") || exit
-  if [ -w "$file" ]; then fallocate --dig-holes -- "$file" 2>/dev/null
-  else chmod u+w -- "$file" && { fallocate --dig-holes -- "$file" 2>/dev/null; chmod u-w -- "$file"; } || exit; fi
-  touch -m -d "$time" -- "$file" || exit
-done`;
+const digEach = embed(import.meta.url, "./dig-holes.sh");
 
 /** For restic 0.14, which writes the zeros. Programs are left alone: a write would clear their set-id bits and capabilities. */
 export async function digHoles(folder: string, signal: AbortSignal): Promise<void> {

@@ -1,5 +1,6 @@
 /** The files that a backup lacks. Those that a running program has deleted meanwhile are no loss; any other one is. */
 import { isAbsolute } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { installedNode } from "../../installed-program.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { omissionIn, type Omission } from "./restic-output.ts";
@@ -33,11 +34,4 @@ export class Omissions {
   }
 }
 
-/**
- * Prints the index of the first path that exists. A file that cannot be examined, as in an unreadable folder, counts as present. It runs in a
- * child process, because a file server may hold it up.
- */
-const placeOfFirstPresent = `const at = process.argv.slice(1).findIndex((path) => {
-  try { fs.lstatSync(path); return true; } catch (error) { return error.code !== "ENOENT"; }
-});
-if (at >= 0) console.log(String(at));`;
+const placeOfFirstPresent = embed(import.meta.url, "./first-present.program.ts");

@@ -16,7 +16,6 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Pass } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { syncContent, type Content } from "./site.ts";
-import { blockDigester, mirrorDigester } from "./workers.ts";
 
 /** A qcow2 image is read through its QEMU, which has the image's tables in its cache. `bytes` is the size that the guest sees. */
 export interface OpenImage {
@@ -123,7 +122,7 @@ function digestImageAndCopy({ runFolder }: OpenImage, to: Content, signal: Abort
   return async (blocks) => {
     // Both sides fill a shorter last block with zeros.
     const whole = blocks.map((block) => ({ ...block, bytes: blockBytes }));
-    const [own, theirs] = await Promise.all([digestImage(whole), askWorker(blockDigester, { path: to.path, blocks }, signal)]);
+    const [own, theirs] = await Promise.all([digestImage(whole), askWorker("blockDigester", { path: to.path, blocks }, signal)]);
     return { own, theirs: JSON.parse(theirs) as readonly string[] };
   };
 }
@@ -131,7 +130,7 @@ function digestImageAndCopy({ runFolder }: OpenImage, to: Content, signal: Abort
 function digestBoth({ from, to, signal }: Mirroring): DigestBlocks {
   if (from.shape === "image") return digestImageAndCopy(from, to, signal);
   return async (blocks) =>
-    JSON.parse(await askWorker(mirrorDigester, { path: from.path, copy: to.path, blocks }, signal)) as Awaited<
+    JSON.parse(await askWorker("mirrorDigester", { path: from.path, copy: to.path, blocks }, signal)) as Awaited<
       ReturnType<DigestBlocks>
     >;
 }

@@ -4,8 +4,9 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Duplex, Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { lastWords, ToolError, toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { blockTools, type BlockTools } from "./workers.ts";
+import type { Workers } from "./workers.program.ts";
 
 export interface Program {
   readonly stdin: Writable;
@@ -16,6 +17,7 @@ export interface Program {
   readonly ended: Promise<void>;
 }
 
+export const workersProgram = embed(import.meta.url, "./workers.program.ts");
 const wordsCharsMax = 2_000;
 
 export function startProgram(name: string, [program = "", ...words]: readonly string[], signal: AbortSignal): Program {
@@ -44,15 +46,13 @@ export function startProgram(name: string, [program = "", ...words]: readonly st
 }
 
 /** `onOffset` gets what a disk's worker tells of its progress. */
-export function startWorker<T>(
-  worker: (task: T, tools: BlockTools) => void,
-  task: T,
+export function startWorker<Name extends keyof Workers>(
+  worker: Name,
+  task: Parameters<Workers[Name]>[0],
   signal: AbortSignal,
   onOffset?: (offset: number) => void,
 ): Program {
-  const call = `(${worker.toString()})(JSON.parse(process.argv[1]), (${blockTools.toString()})())`;
-  const script = `try { ${call} } catch (error) { console.error("Error: " + error.message); process.exit(1) }`;
-  const program = startProgram("a copy's worker", [process.execPath, "-e", script, JSON.stringify(task)], signal);
+  const program = startProgram("a copy's worker", [process.execPath, "-e", workersProgram, worker, JSON.stringify(task)], signal);
   createInterface({ input: program.extra })
     .on("line", (line) => onOffset?.(Number(line)))
     .on("error", () => undefined);
@@ -60,7 +60,7 @@ export function startWorker<T>(
 }
 
 /** Resolves with what the worker prints. */
-export async function askWorker<T>(...call: Parameters<typeof startWorker<T>>): Promise<string> {
+export async function askWorker<Name extends keyof Workers>(...call: Parameters<typeof startWorker<Name>>): Promise<string> {
   const { stdout, ended } = startWorker(...call);
   const [answer] = await Promise.all([text(stdout).catch(() => ""), ended]);
   return answer;

@@ -15,7 +15,6 @@ import { locateVolume, type VolumeSources } from "../volumes/volumes.ts";
 import { Conversion } from "./conversion.ts";
 import type { Move } from "./ports.ts";
 import { askWorker } from "./programs.ts";
-import { diskDigester, treeDigester } from "./workers.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
 /** A machine's raw disk, which is a device or the only file of a folder; or a tree of files, whose `bytes` are 0. */
@@ -208,8 +207,8 @@ export class Site {
 
   #read({ shape, path, bytes }: Content, read: "update" | "all" | "unchanged", settledBefore: number, signal: AbortSignal) {
     return shape === "disk"
-      ? askWorker(diskDigester, { path, bytes }, signal)
-      : askWorker(treeDigester, { root: path, cache: this.#cache, read, settledBefore }, signal);
+      ? askWorker("diskDigester", { path, bytes }, signal)
+      : askWorker("treeDigester", { root: path, cache: this.#cache, read, settledBefore }, signal);
   }
 
   async #contentOf({ type, path }: Disk): Promise<Content> {

@@ -4,13 +4,13 @@
  */
 import type { Duplex } from "node:stream";
 import { finished } from "node:stream/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { batchBytesMax, carry } from "../../workloads/migration/carry.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
 import { readLine } from "./links.ts";
 import { startProgram, startWorker } from "./programs.ts";
 import type { Content, Site } from "./site.ts";
-import { diskCopier } from "./workers.ts";
 
 export interface Sending {
   readonly connection: Duplex;
@@ -25,8 +25,7 @@ const rsyncLetters = "lHogDtpAXrS";
 /** In place of ssh. It tells the server's command line, and then passes bytes between rsync and descriptor 3 until that ends. */
 const remoteShell = `sh -c 'echo "$*" >&3; exec 4<&0; cat <&4 >&3 & exec cat <&3' sh`;
 
-/** The `touch` of older Rust coreutils refuses a name that is not UTF-8. Then each file is named by a descriptor. */
-const backdateEach = `touch -m -d @1 -- "$@" 2>/dev/null || for file; do touch -m -d @1 /proc/self/fd/3 3<"$file" || exit; done`;
+const backdateEach = embed(import.meta.url, "./backdate.sh");
 
 /** rsync(1): 24 means that files have vanished, as they do in a tree that is in use. */
 function ignoreVanished(error: unknown): void {
@@ -40,7 +39,7 @@ export async function sendContent({ shape, path, bytes }: Content, sending: Send
   let offset = undefined as number | undefined;
   const program =
     shape === "disk"
-      ? startWorker(diskCopier, { task: "send", path, bytes }, signal, (at) => sending.onProgress(sentBytes, (offset = at)))
+      ? startWorker("diskCopier", { task: "send", path, bytes }, signal, (at) => sending.onProgress(sentBytes, (offset = at)))
       : startProgram("rsync", serverCommand(await readLine(connection, signal), path), signal);
   const count = (more: number): void => sending.onProgress((sentBytes += more), offset);
   carry(program.stdout, connection, pace(sending.bytesPerSecond, count));
@@ -76,7 +75,7 @@ export async function receiveContent(
   signal: AbortSignal,
 ) {
   if (shape === "disk") {
-    const start = (task: "list" | "write") => startWorker(diskCopier, { task, path, bytes }, signal);
+    const start = (task: "list" | "write") => startWorker("diskCopier", { task, path, bytes }, signal);
     const list = start("list");
     const write = start("write");
     list.stdout.pipe(connection, { end: false });

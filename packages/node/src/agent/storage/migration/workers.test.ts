@@ -1,10 +1,11 @@
+import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { askWorker } from "./programs.ts";
-import { blockTools, treeDigester, type TreeTask } from "./workers.ts";
+import { expect, it, onTestFinished } from "vitest";
+import { askWorker, workersProgram } from "./programs.ts";
+import type { TreeTask } from "./workers.program.ts";
 
 const MiB = 2 ** 20;
 
@@ -48,23 +49,32 @@ it("a tree has the checksum that an agent of 0.6.0 computes, with and without th
   ];
 
   for (const read of ["all", "update", "update"] as const)
-    expect(await askWorker(treeDigester, taskOf(read), new AbortController().signal)).toBe(hash("sha256", lines.join("")));
+    expect(await askWorker("treeDigester", taskOf(read), new AbortController().signal)).toBe(hash("sha256", lines.join("")));
 });
 
 it("a checksum of many small files writes its cache in few pieces, dirties no inode, and reads no file twice", () => {
   const { root, taskOf } = setUp();
   for (let file = 0; file < 1_000; file++) fs.writeFileSync(join(root, `${file}`), `${file}`);
   fs.utimesSync(join(root, "0"), 7, 7);
-  const writeSync = vi.fn<() => number>();
-  const writeFileSync = vi.fn<typeof fs.writeFileSync>(fs.writeFileSync);
-  const tools = blockTools();
-  const digestFile = vi.fn<typeof tools.digestFile>(tools.digestFile);
-  const digest = () => treeDigester(taskOf("update"), { ...tools, digestFile, fs: { ...fs, writeSync, writeFileSync } });
+  // The worker opens the tree's files by paths that are buffers.
+  const countCalls = `{
+    const fs = require("node:fs");
+    const { openSync, writeSync, writeFileSync } = fs;
+    const counts = { opened: 0, writes: 0 };
+    fs.openSync = (...words) => ((counts.opened += Buffer.isBuffer(words[0])), openSync(...words));
+    fs.writeSync = (...words) => (counts.writes++, writeSync(...words));
+    fs.writeFileSync = (...words) => (counts.writes++, writeFileSync(...words));
+    process.on("exit", () => writeSync(2, JSON.stringify(counts)));
+  }`;
+  const digest = () => {
+    const words = ["-e", countCalls + workersProgram, "treeDigester", JSON.stringify(taskOf("update"))];
+    const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
+    return { checksum: stdout, ...(JSON.parse(stderr) as { opened: number; writes: number }) };
+  };
 
-  digest();
-  expect(writeSync.mock.calls.length + writeFileSync.mock.calls.length).toBeLessThan(5);
+  const first = digest();
+  expect(first.opened).toBe(1_000);
+  expect(first.writes).toBeLessThan(5);
   expect(fs.statSync(join(root, "0")).atimeMs).toBe(7_000);
-  digest();
-  expect(digestFile).toHaveBeenCalledTimes(1_000);
-  expect(writeSync.mock.calls[1]).toEqual(writeSync.mock.calls[0]);
+  expect(digest()).toMatchObject({ checksum: first.checksum, opened: 0 });
 });

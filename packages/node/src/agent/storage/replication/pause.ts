@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import { processOf, sendSignal } from "../../workloads/runtime/processes.ts";
@@ -14,16 +15,7 @@ import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 /** The task that writes to the volume: its pid and its cgroups. */
 export type Writer = ReturnType<Launcher["locate"]>;
 
-/**
- * Arguments: the path of `cgroup.freeze` or "", the process groups to stop if it is "", and the longest pause in seconds.
- * The script pauses the task, prints an empty line to say so, and waits until the agent closes its input. The traps resume the task however
- * the script ends, except by SIGKILL. Exit code 0 means that the input was closed in time.
- */
-const script = `file=$1 groups=$2
-turn() { if [ -n "$file" ]; then echo "$1" >"$file"; else for group in $groups; do kill -s "$2" -- "-$group" || :; done; fi; }
-trap 'turn 0 CONT' EXIT
-trap 'exit 1' HUP INT TERM PIPE
-turn 1 STOP && echo && timeout "$3" cat`;
+const script = embed(import.meta.url, "./pause.sh");
 
 /** The exit code of timeout(1) when the time has run out. */
 const timedOutCode = 124;

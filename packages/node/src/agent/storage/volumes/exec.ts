@@ -1,5 +1,7 @@
 /** Runs a command in a volume whose instance does not run, to copy files in or out (docs/internals/cluster/streams.md#copies-at-rest). */
 import { stat } from "node:fs/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
@@ -9,28 +11,9 @@ import type { Execution } from "../../workloads/runtime/runtime.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
 import type { VolumeSources } from "./volumes.ts";
 
-/**
- * mount(8) before 2.38, as in Ubuntu 22.04, ignores the option `nosymfollow`. This sets it by mount_setattr(2), which has the number 442 on
- * all processors. -100 is AT_FDCWD, and 0x200000 is MOUNT_ATTR_NOSYMFOLLOW of Linux 5.14.
- */
-const setNoSymfollow = `perl -e 'my ($path, $attributes) = ("/tmp", pack("Q4", 0x200000)); syscall(442, -100, $path, 0, $attributes, 32)'`;
-
-/**
- * The workload has chosen the volume's links, and may change them during the copy, so the kernel must follow none. The mount point is one
- * that every user can reach. Arguments: folder, "ro" or "rw", setpriv's options for the user,
- * further capabilities.
- */
-export const confined = `mount -n --bind -o "$2,nosymfollow,nodev,nosuid,noexec" "$1" /tmp
-follows_no_link() { grep '^[^ ]* [^ ]* [^ ]* [^ ]* /tmp ' /proc/self/mountinfo | tail -n 1 | grep -q nosymfollow; }
-follows_no_link || ${setNoSymfollow} 2>/dev/null || true
-if ! follows_no_link; then
-  echo 'a copy at rest needs Linux 5.10 and util-linux 2.38 on its node, or Linux 5.14 and perl; start the workload, and copy then' >&2; exit 1
-fi
-cd /tmp
-user=\${3:-$(stat --format='--reuid=%u --regid=%g --clear-groups' .)}
-capabilities=-all,+dac_override,+fowner$4
-shift 4
-exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=$capabilities "$@"`;
+export const confined = fillScript(embed(import.meta.url, "./in-volume.sh"), {
+  set_nosymfollow: embed(import.meta.url, "./set-nosymfollow.pl"),
+});
 
 /** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
 export async function execInVolume(

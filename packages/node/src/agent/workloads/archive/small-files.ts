@@ -6,9 +6,10 @@
 import { once } from "node:events";
 import { chmod, writeFile } from "node:fs";
 import { Worker } from "node:worker_threads";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 
 /** Its content is the part of its batch's from `start` to `end`. */
-interface SmallFile {
+export interface SmallFile {
   readonly place: string;
   readonly mode: number;
   readonly start: number;
@@ -20,17 +21,7 @@ const batchMax = { files: 64, bytes: 2 * 2 ** 20 };
 /** To start a thread costs more than the pool takes for so many files. */
 const filesInPoolMax = 512;
 
-const threadSource = `const { closeSync, fchmodSync, openSync, writeSync } = require("node:fs");
-const { parentPort } = require("node:worker_threads");
-parentPort.on("message", ({ files, content }) => {
-  for (const { place, mode, start, end } of files) {
-    const file = openSync(place, "w");
-    for (let at = start; at < end; ) at += writeSync(file, content, at, end - at);
-    fchmodSync(file, mode);
-    closeSync(file);
-  }
-  parentPort.postMessage("written");
-});`;
+const threadSource = embed(import.meta.url, "./small-files.program.ts");
 
 /** One call at a time. A failure to write is thrown by a later call. */
 export class SmallFiles {

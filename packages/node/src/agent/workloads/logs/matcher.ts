@@ -4,15 +4,13 @@
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { isPlainText } from "@aether/core/internal/workloads/logs/search";
 
 /** A batch has about 64 KiB, for which a usual pattern needs less than a millisecond. */
 const batchMsMax = 3_000;
 const threadsMax = 8;
-const threadSource = `const { parentPort, workerData } = require("node:worker_threads");
-const pattern = new RegExp(workerData.pattern, workerData.flags);
-parentPort.on("message", (texts) => parentPort.postMessage(texts.map((text) => pattern.test(text))));
-parentPort.postMessage("ready");`;
+const threadSource = embed(import.meta.url, "./matcher.program.ts");
 
 let threads = 0;
 

@@ -3,6 +3,7 @@
  * four threads for files, and cannot end a call that hangs.
  */
 import { basename, dirname, resolve } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { installedNode } from "../../installed-program.ts";
 import { runTool, ToolError, type ToolOptions } from "./tool.ts";
 
@@ -47,9 +48,7 @@ export async function syncPaths(paths: readonly string[], options: ToolOptions =
   else await runTool(installedNode(), ["--eval", syncEach, "--", ...paths], options);
 }
 
-const syncEach = `for (const path of process.argv.slice(1)) {
-  try { fs.fsyncSync(fs.openSync(path)); } catch (error) { console.error("cannot sync", path, error.message); process.exit(1); }
-}`;
+const syncEach = embed(import.meta.url, "./sync.program.ts");
 
 async function isGnuSync(): Promise<boolean> {
   const searchPath = process.env["PATH"];

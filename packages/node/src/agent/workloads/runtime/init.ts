@@ -1,8 +1,11 @@
 /** `[init]` is a shell in front of the command. So it has the command's user, limits, log and signals, and outlives the agent too. */
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { fillCommand } from "./references.ts";
 import type { Task } from "./runtime.ts";
+
+const initSource = embed(import.meta.url, "./init.sh");
 
 const shellName = "aether-init";
 
@@ -16,13 +19,10 @@ export function isInitShell(pid: number | null | undefined): boolean {
 export function startCommand(task: Task, command = task.template.command): readonly string[] {
   const { init } = task.template;
   if (init === undefined) return fillCommand(task, command);
-  const [creates] = fillCommand(task, init.creates === undefined ? [] : [init.creates]).map(quoted);
-  const run = `(exec ${fillCommand(task, init.command).map(quoted).join(" ")}) || {
-  set -- $?; echo "aether: init has failed with exit code $1"; exit $1
-}`;
-  const once = `if [ ! -e ${creates} ]; then
-${run}
-[ -e ${creates} ] || { printf 'aether: init has not made %s; correct "creates"\\n' ${creates}; exit 1; }
-fi`;
-  return ["/bin/sh", "-c", `${creates === undefined ? run : once}\nexec "$@"`, shellName, ...fillCommand(task, command)];
+  const [creates = ""] = fillCommand(task, init.creates === undefined ? [] : [init.creates]);
+  const script = fillScript(initSource, {
+    aether_creates: creates,
+    init_command: fillCommand(task, init.command),
+  });
+  return ["/bin/sh", "-c", script, shellName, ...fillCommand(task, command)];
 }

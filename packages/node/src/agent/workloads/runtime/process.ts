@@ -5,6 +5,7 @@
  */
 import { access, chmod, chown, constants, copyFile, mkdir, stat, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
@@ -15,7 +16,7 @@ import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
 import { requireOwnProcessor } from "./own-program.ts";
 import { filterPorts, unfilterPorts } from "./port-filter.ts";
-import { livesFunction, sendSignal } from "./processes.ts";
+import { sendSignal } from "./processes.ts";
 import { installedNode } from "../../installed-program.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
@@ -28,12 +29,11 @@ import { syncFile } from "@aether/system/internal/durable-file";
 import { setCpuWeight } from "./cgroups.ts";
 import { precedenceOf, protectDaemons } from "./contention.ts";
 
+const joinTaskSource = embed(import.meta.url, "./join-task.sh");
+
 const nodeFolder = dirname(installedNode());
 const folders = `${process.env["PATH"] ?? ""}:${systemPath}`.split(":").filter((folder) => folder.startsWith("/"));
 const searchPath = [...new Set(folders), nodeFolder].join(":");
-
-/** Takes cgroups, "--" and a command. It joins the cgroups, and leaves the command in "$@". */
-const joinScript = 'while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit 125; shift; done; shift; umask 022';
 
 export class ProcessRuntime implements Runtime {
   readonly #launcher: Launcher;
@@ -131,9 +131,8 @@ export class ProcessRuntime implements Runtime {
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
     const program = inNetwork(task, asAccount(task, buildProgram(task, inputs, words)));
     const { cgroups, mark, pid = 0, start } = this.#launcher.locate(task);
-    // A singleton must still run after the command has joined its cgroups. Only then is the command sure to be killed with it.
-    const gate = needsLease(task.template) ? `(${livesFunction}; lives ${pid} ${start}) 2>/dev/null || exit 125` : ":";
-    const joined = ["/bin/sh", "-c", `${joinScript}; ${gate}; exec "$@"`, "sh", ...cgroups, "--", ...program.command];
+    const singleton = needsLease(task.template) ? [String(pid), String(start)] : ["", ""];
+    const joined = ["/bin/sh", "-c", joinTaskSource, "sh", ...singleton, ...cgroups, "--", ...program.command];
     const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
     return execute({ ...program, command: joined, environment, terminal });
   }

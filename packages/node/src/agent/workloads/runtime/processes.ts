@@ -1,5 +1,6 @@
 /** Processes as proc_pid_stat(5) describes them. */
 import { openSync } from "node:fs";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { realTimeNumber, type StopSignal } from "@aether/core/internal/workloads/spec/signals";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 
@@ -65,11 +66,5 @@ export function maskedDescriptors(): readonly (number | "ignore")[] {
   );
 }
 
-/** {@link isAlive} for `sh`: `lives PID [START]`. It sets `state`, `parent` and `born`. A program's name may hold spaces and line breaks. */
-export const livesFunction = `lives() {
-  born= stat=
-  while read -r line; do stat=$line; done <"/proc/\${1:-0}/stat"
-  set -- "$2" \${stat##*) }
-  state=$2 parent=$3 born=\${21}
-  [ -n "$born" ] && [ "\${1:-$born}" = "$born" ] && { [ "$state" != Z ] || [ "\${19}" -gt 1 ]; }
-}`;
+/** {@link isAlive} for `sh`: `lives PID [START]`. */
+export const livesFunction = embed(import.meta.url, "./lives.sh").trimEnd();

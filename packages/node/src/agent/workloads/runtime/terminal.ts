@@ -1,10 +1,11 @@
 /** A child process that holds a pseudo-terminal, and connects it to its own input and output. When it dies the terminal hangs up. */
 import { execFile, spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { createRequire } from "node:module";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { TerminalSize } from "./runtime.ts";
 
-interface Program extends TerminalSize {
+export interface Program extends TerminalSize {
   readonly file: string;
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
@@ -28,29 +29,7 @@ export function spawnAtTerminal(program: Program): Holder {
   return spawnWithNodePty(load.resolve("node-pty"), program);
 }
 
-/**
- * node-pty runs in a process of its own, because it opens terminals without close-on-exec: inside the agent, every workload that starts
- * meanwhile could type into the shell. The script writes input itself, because node-pty queues it without a limit. It resumes reading at
- * SIGCHLD, because node-pty drops output that is unread 200 ms after the exit.
- */
-const holderSource = `
-process.on("disconnect", () => process.exit(129));
-process.once("message", async ({ file, args, columns, ...options }) => {
-  let exited = false;
-  process.on("SIGCHLD", () => { exited = true; pty.resume(); });
-  const pty = require(process.argv[1]).spawn(file, args, { ...options, cols: columns });
-  pty.setEncoding("latin1");
-  pty.onData((data) => process.stdout.write(data, "latin1") || exited || pty.pause());
-  process.stdout.on("drain", () => pty.resume());
-  pty.onExit(({ exitCode, signal }) => process.stdout.write("", () => process.exit(signal ? 128 + signal : exitCode)));
-  process.on("message", (size) => { try { pty.resize(size.columns, size.rows); } catch {} });
-  for await (let bytes of process.stdin) {
-    while (bytes.length > 0) {
-      try { bytes = bytes.subarray(require("node:fs").writeSync(pty.fd, bytes)); }
-      catch { await require("node:timers/promises").setTimeout(10); }
-    }
-  }
-});`;
+const holderSource = embed(import.meta.url, "./terminal.program.ts");
 
 function spawnWithNodePty(module: string, program: Program): Holder {
   const child = spawn(process.execPath, ["-e", holderSource, module], {

@@ -3,6 +3,8 @@
  * not follow it, because `aether cluster upgrade` decides what a node runs. It gets a copy in /opt/aether, once.
  */
 import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { LauncherHost, Step } from "../../launcher/component.ts";
 import { runChecked } from "../../launcher/host.ts";
 import { planFile } from "../../launcher/steps.ts";
@@ -38,23 +40,6 @@ export const installDaemon = (release: BundleFile, host: LauncherHost): Promise<
 
 const checkScript = 'cd "$1" && [ -x bin/node ] && [ -x bin/aether ] && sha256sum --check --status SHA256SUMS';
 
-/** Keeps the previous release, for the way back. */
-const unpackScript = `set -eu
-umask 022
-rm -rf "$1.new"
-mkdir -p "$1.new"
-cd "$1.new"
-tar -xzf "$2" --strip-components=1 --no-same-owner
-find . -type f ! -name SHA256SUMS -exec sha256sum {} + >SHA256SUMS
-sync -f .
-for old in ${releasesFolder}/*; do [ "$old" = "$1.new" ] || { [ "$old" = "$3" ] && [ "$3" != "$1" ]; } || rm -rf "$old"; done
-mv -T "$1.new" "$1"
-`;
+const unpackScript = fillScript(embed(import.meta.url, "./unpack-release.sh"), { releases: releasesFolder });
 
-const copyScript = `set -eu
-[ ! -x "$2/bin/node" ] || exit 0
-rm -rf "$2.new"
-cp -a --reflink=auto "$1" "$2.new"
-sync -f "$2.new"
-mv -T "$2.new" "$2"
-`;
+const copyScript = embed(import.meta.url, "./copy-release.sh");

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { open, readFile, rename, rm, stat, statfs, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ifMissing, listFolder, syncFolder } from "@aether/system/internal/durable-file";
 import { BootVariables } from "../../../../host/boot/efi-variables.ts";
@@ -18,17 +19,7 @@ const headBytes = 1 << 20;
 
 export const fsckPath = "/usr/sbin/fsck.fat";
 
-/**
- * $1: the device; then the programs, of which the first that runs is used. fsck.fat ends with 1 also when it has repaired all, so it is
- * asked again. A partition that somebody else has mounted looks damaged, and cannot be repaired.
- */
-const repairScript = `device=$1; shift
-! grep -qs "^$device " /proc/mounts || exit 0
-for fsck; do
-  "$fsck" --help >/dev/null 2>&1 || continue
-  "$fsck" -n "$device" >/dev/null 2>&1 || { "$fsck" -a "$device" >/dev/null 2>&1; "$fsck" -n "$device" >&2; }
-  exit
-done`;
+const repairScript = embed(import.meta.url, "./repair-boot-partition.sh");
 
 export const parametersIn = (uki: Buffer): FoundParameters | null => findParameters(uki.toString("latin1", 0, headBytes));
 

@@ -3,7 +3,8 @@ import { existsSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { firmwareFiles, firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { listFolder } from "@aether/system/internal/durable-file";
@@ -13,6 +14,8 @@ import type { Inputs, Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
 import { asUser, type EngineUser } from "./engine-user.ts";
 import { syncPaths } from "../host-files.ts";
+
+const startSwtpmSource = embed(import.meta.url, "./start-swtpm.sh");
 
 export interface Uefi {
   readonly code: string;
@@ -122,26 +125,19 @@ export const explainTpmFault = (log: string): string | undefined =>
     ? "tpm_key does not open its TPM's state; give the secret its former value, or for a new TPM see: aether workload clone --help"
     : undefined;
 
-/** Shell commands that start swtpm at the socket `tpm`. It gets its state by a descriptor, since `user` cannot walk the folders above that. */
+/** Shell commands that start swtpm at the socket `tpm`. */
 export function tpmCommands(task: Task, user: EngineUser | null): string[] {
   if (task.template.vm?.tpm !== true) return [];
-  const state = quoted(join(stateFolder(task), firmwareFiles.tpm));
-  const folder = user === null ? "." : "swtpm";
   // An NFS server checks each write, so another owner would lock out the source's swtpm, also after an abort.
   const keepsOwner = task.incoming !== undefined && isShared(stateVolume(task)?.driver ?? "");
-  const giveUpRoot = ({ uid, gid }: EngineUser): string => `uid=${keepsOwner ? `$(stat -c %u -- ${state})` : uid}
-rm -rf ${folder}; mkdir -m 700 ${folder}; mv ${tpmKeyFile} ${folder}; chown -R +$uid ${folder}
-if chown +$uid -- ${state} 2>/dev/null; then as="${asUser({ uid: "$uid", gid }).join(" ")}"
-else echo "aether: the state of the TPM cannot get another owner, so swtpm runs as root"; fi`;
-  return [
-    `rm -f tpm tpm-pid; as=; (umask 77; : >>${state}) || exit 1`,
-    ...(user === null ? [] : [giveUpRoot(user)]),
-    // The socket appears before swtpm has set its mode and listens; if it moves then, swtpm ends. The pid file comes after both.
-    `(cd ${folder} && exec $as swtpm socket --tpm2 --tpmstate backend-uri=file:///proc/self/fd/3,mode=0600 --ctrl type=unixio,path=tpm \\
-  --pid file=tpm-pid --key pwdfile=${tpmKeyFile},mode=aes-256-cbc,kdf=pbkdf2,remove=true) 3<${state} &
-until [ -s ${folder}/tpm-pid ]; do kill -0 $! 2>/dev/null || exit 1; sleep 0.02; done`,
-    ...(user === null ? [] : [`mv ${folder}/tpm tpm`]),
-  ];
+  const script = fillScript(startSwtpmSource, {
+    state: join(stateFolder(task), firmwareFiles.tpm),
+    key_file: tpmKeyFile,
+    uid: user?.uid ?? "",
+    keeps_owner: keepsOwner,
+    run_as_user: user === null ? ":" : `as="${asUser({ uid: "$uid", gid: user.gid }).join(" ")}"`,
+  });
+  return [script];
 }
 
 /** The state of a machine without a root volume. */

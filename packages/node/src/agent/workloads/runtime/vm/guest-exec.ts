@@ -5,10 +5,15 @@
 import { randomBytes } from "node:crypto";
 import { PassThrough, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { ExecRequest, Execution, Inputs, TerminalSize } from "../runtime.ts";
 import type { Channel } from "./channel.ts";
 import { exportsOf } from "./seed.ts";
+
+const execTerminalSource = embed(import.meta.url, "./guest/exec-terminal.sh");
+const execDataSource = embed(import.meta.url, "./guest/exec-data.sh");
 
 type OpenShell = (signal: AbortSignal) => Promise<Channel>;
 
@@ -22,7 +27,7 @@ export async function guestExec(openShell: OpenShell, inputs: Inputs, request: E
   const session = new AbortController();
   const open = async (script: string): Promise<Channel> => {
     const channel = await openShell(session.signal);
-    channel.socket.write(`{ d=/run/aether-exec-${id} marker=${marker}\n${script}\nexit; }\n`);
+    channel.socket.write(`{ session=/run/aether-exec-${id} marker=${marker}\n${script}\nexit; }\n`);
     await channel.skipPast(marker);
     return channel;
   };
@@ -39,32 +44,16 @@ export async function guestExec(openShell: OpenShell, inputs: Inputs, request: E
   }
 }
 
-const controlScript = `mkdir -m 700 $d && mkfifo $d/in $d/err || exit
-printf $marker
-cat $d/err &
-while read -r size && [ "$size" != kill ]; do echo "$size" >$d/size; read -r tty <$d/tty && stty -F $tty $size; done
-read -r pid <$d/pid && kill -9 -$pid
-rm -rf $d
-kill -9 -$$`;
+const controlScript = embed(import.meta.url, "./guest/exec-control.sh");
 
 function dataScript({ environment }: Inputs, { command, terminal }: ExecRequest): string {
   const words = (command.length === 0 ? defaultShell : command).map(quoted).join(" ");
   const prelude =
-    terminal === undefined
-      ? ""
-      : `stty ${sizeWords(terminal)}; tty >$1/tty; [ ! -s $1/size ] || stty $(cat $1/size); export TERM=${quoted(terminal.name)}\n`;
-  return `echo $$ >$d/pid
-printf %s ${quoted(`${prelude}${exportsOf(environment)}exec ${words}`)} >$d/command
-printf $marker
-cd /
-exec 3<&0
-while read -r n && [ $n != 0 ]; do dd bs=$n count=1 iflag=fullblock || break; done <&3 >$d/in &
-exec 3<&- </dev/null
-{
-  ${terminal === undefined ? "sh $d/command" : 'SHELL=/bin/sh script -qec "exec sh $d/command $d" /dev/null 2>&1'}
-  echo $marker$?
-  printf $marker >&2
-} <$d/in 2>$d/err | cat`;
+    terminal === undefined ? "" : fillScript(execTerminalSource, { aether_size: sizeWords(terminal), TERM: terminal.name });
+  return fillScript(execDataSource, {
+    script: `${prelude}${exportsOf(environment)}exec ${words}`,
+    has_terminal: terminal !== undefined,
+  });
 }
 
 const sizeWords = ({ rows, columns }: TerminalSize): string => `rows ${Math.trunc(rows)} cols ${Math.trunc(columns)}`;

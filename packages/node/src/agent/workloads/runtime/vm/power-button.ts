@@ -1,5 +1,6 @@
 /** A command line that asks a guest to shut down. It is for the deadman, a shell script, which cannot speak on a Unix socket itself. */
 import { join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { installedNode } from "../../../installed-program.ts";
 
 const keys = JSON.stringify({ action_type: "SendCtrlAltDel" });
@@ -11,7 +12,7 @@ const requests = {
   ],
 } as const;
 
-const send = 'require("net").connect(process.argv[1]).resume().write(process.argv[2]); setTimeout(process.exit, 1000).unref()';
+const send = embed(import.meta.url, "./power-button.program.ts");
 
 export function powerButtonCommand(engine: keyof typeof requests, runFolder: string): readonly string[] {
   const [socket, request] = requests[engine];

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Launcher } from "../launcher.ts";
 import { withResolver } from "../resolver-mounts.ts";
@@ -31,10 +32,7 @@ import { virtiofsCommands } from "./virtiofs.ts";
 /** The limit of the port relay. Each connection takes memory from the engine's allowance. */
 const connectionsMax = 4_096;
 
-/** Puts a shell on the port named $0. */
-const attachScript = `cd /sys/class/virtio-ports
-for port in *; do read -r name <$port/name && [ "$name" = $0 ] && break; done
-exec setsid sh <>/dev/$port >&0`;
+const attachScript = embed(import.meta.url, "./guest/attach-shell.sh");
 
 export const qemuRuntime = (dataDir: string, launcher: Launcher): MachineRuntime =>
   new MachineRuntime(launcher, new Qemu(dataDir));

@@ -1,6 +1,8 @@
 /** The NoCloud seed: the user's cloud-init as it is, and a script that sets up the template (docs/internals/workloads/virtual-machines.md). */
 import { readFile, writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { startCommand } from "../init.ts";
 import type { Inputs, Task } from "../runtime.ts";
@@ -8,6 +10,11 @@ import { fileSystemId, mountedDisks } from "./disks.ts";
 import { exitLine } from "./exit.ts";
 import { instanceName } from "./hardware.ts";
 import { iso9660 } from "./iso9660.ts";
+
+const boothookSource = embed(import.meta.url, "./guest/boothook.sh");
+const bootSource = embed(import.meta.url, "./guest/boot.sh");
+const startSource = embed(import.meta.url, "./guest/start.sh");
+const stopSource = embed(import.meta.url, "./guest/stop.sh");
 
 export const seedFile = "seed.iso";
 
@@ -17,22 +24,8 @@ export interface GuestCommands {
   readonly powerOff: string;
 }
 
-// cloud-init copies vendor data to the guest's disk, so it only points to the script that holds the secrets.
-// It tries the disks, because busybox may not read the label.
-// The kernel may number the user's CD, or an attached volume that holds an ISO, after the seed.
-const seedCandidates = { virtio: "$(ls -r /dev/vd?)", sata: "/dev/sr?" };
-const mountSeed = (bus: keyof typeof seedCandidates): string => `for disk in ${seedCandidates[bus]}; do
-  mount -t iso9660 -o ro $disk /run/aether/private/seed 2>/dev/null || continue
-  [ -f /run/aether/private/seed/vendor-data ] && break
-  umount $disk
-done`;
-const vendorData = ({ template }: Task): string => `#cloud-boothook
-#!/bin/sh
-mkdir -m 711 /run/aether || exit 0
-mkdir -m 700 /run/aether/private /run/aether/private/seed
-${mountSeed(template.vm?.diskBus === "sata" ? "sata" : "virtio")}
-sh /run/aether/private/seed/aether >/dev/console 2>&1
-`;
+const vendorData = ({ template }: Task): string =>
+  `#cloud-boothook\n${fillScript(boothookSource, { is_sata: template.vm?.diskBus === "sata" })}`;
 
 const unit = `[Unit]
 Description=Aether workload
@@ -66,29 +59,22 @@ export const exportsOf = (environment: Inputs["environment"]): string =>
 async function bootScript(task: Task, inputs: Inputs, { atBoot, powerOff }: GuestCommands): Promise<string> {
   const files = inputs.files.map(async ({ path, source, mode }, at) => {
     const target = posix.resolve("/", path);
-    return `${write(`file${at}`, await readFile(source, "utf8"))}
-chmod ${mode.toString(8)} file${at}
-mkdir -p ${quoted(posix.dirname(target))}
-ln -sfT /run/aether/file${at} ${quoted(target)}`;
+    const words = [`file${at}`, await readFile(source, "utf8"), mode.toString(8), posix.dirname(target), target];
+    return ["place_file", ...words.map(quoted)].join(" ");
   });
-  return `set -e
-trap '[ $? = 0 ] || { echo "aether: the volumes, mounts or files could not be set up"; echo "${exitLine}125"; ${powerOff} -f; }' EXIT
-cd /run/aether
-umask 022
-${[...(await mountCommands(task)), ...(await Promise.all(files)), ...atBoot].join("\n")}
-${write("environment", exportsOf(inputs.environment))}
-${hostsScript(task)}${write("start", hostsScript(task) + startScript(startCommand(task), powerOff))}
-${write("stop", stopScript(task.template.stop.signal))}
-if [ -d /run/systemd/system ]; then
-  printf %s ${quoted(unit)} >/run/systemd/system/aether-workload.service
-  systemctl start --no-block aether-workload.service
-elif command -v cloud-init >/dev/null; then
-  setsid sh -c 'cloud-init status --wait; exec sh /run/aether/start' >/dev/null &
-fi
-`;
+  return fillScript(bootSource, {
+    exit_line: exitLine,
+    power_off: powerOff,
+    unit,
+    environment: exportsOf(inputs.environment),
+    start_script: hostsScript(task) + startScript(startCommand(task), powerOff),
+    stop_script: stopScript(task.template.stop.signal),
+    mount_folders: await mountCommands(task),
+    place_files: await Promise.all(files),
+    engine_commands: atBoot,
+    update_hosts: hostsScript(task),
+  });
 }
-
-const write = (file: string, text: string): string => `umask 077; printf %s ${quoted(text)} >${file}; umask 022`;
 
 /**
  * Puts the services' names into the guest's /etc/hosts, in place of those of the last start. It runs at boot and again before the command,
@@ -119,22 +105,7 @@ async function mountCommands(task: Task): Promise<string[]> {
     .map(({ path, what, after }) => `mkdir -p ${quoted(path)}\nmount ${what} ${quoted(path)}${after}`);
 }
 
-/** `dmesg -n 1` keeps kernel messages out of the middle of the exit line. */
 const startScript = (command: readonly string[], powerOff: string): string =>
-  command.length === 0
-    ? ""
-    : `exec </dev/null >/dev/console 2>&1
-cd /
-sh -c 'echo $$ >/run/aether/pid; . /run/aether/environment; exec "$@"' sh ${command.map(quoted).join(" ")}
-code=$?
-dmesg -n 1
-echo "${exitLine}$code"
-rm /run/aether/pid
-[ -e /run/aether/stopping ] || ${powerOff}
-`;
+  command.length === 0 ? "" : fillScript(startSource, { exit_line: exitLine, power_off: powerOff, command });
 
-const stopScript = (signal: string): string => `cd /run/aether
-: >stopping
-[ -e pid ] && kill -s ${signal.slice("SIG".length)} "$(cat pid)" || exit 0
-while [ -e pid ]; do sleep 0.1; done
-`;
+const stopScript = (signal: string): string => fillScript(stopSource, { signal: signal.slice("SIG".length) });

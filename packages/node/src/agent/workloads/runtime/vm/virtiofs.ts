@@ -3,9 +3,13 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { isAbsolute, join } from "node:path";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
+
+const startVirtiofsdSource = embed(import.meta.url, "./start-virtiofsd.sh");
+const virtiofsdSource = embed(import.meta.url, "./virtiofsd.sh");
 
 /** Distributions keep it out of the PATH, so one that is there was put there on purpose. */
 const daemon = () =>
@@ -28,19 +32,11 @@ export async function probeVirtiofs(): Promise<string | null> {
 export const virtiofsCommands = ({ template }: Task): string[] =>
   template.mounts.map(({ source, readOnly }, at) => serveCommand(`mount${at}`, source, readOnly));
 
-/**
- * The bind mount enforces `readOnly` on the node, where the guest cannot undo it. Two programs have the name virtiofsd: QEMU's own up to 7.2,
- * and the one in Rust, which knows `--shared-dir`. Each exits at the other's option for the log level.
- */
-function serveCommand(name: string, source: string, readOnly: boolean): string {
-  const program = quoted(daemon() ?? "virtiofsd");
-  const serve = `case $(${program} --help 2>&1) in
-  *--shared-dir*) set -- --shared-dir="$PWD/${name}" --log-level=error ;;
-  *) set -- -o source="$PWD/${name}" -o log_level=err ;;
-esac
-mount -o bind${readOnly ? ",ro" : ""} -- ${quoted(source)} ${name} &&
-exec ${program} --socket-path=${name}.sock --rlimit-nofile="$(ulimit -Hn)" "$@"`;
-  return `mkdir -p ${name}; rm -f ${name}.sock
-unshare --mount sh -c ${quoted(serve)} &
-until [ -S ${name}.sock ]; do kill -0 $! 2>/dev/null || exit 1; sleep 0.02; done`;
-}
+const serveCommand = (name: string, source: string, readOnly: boolean): string =>
+  fillScript(startVirtiofsdSource, {
+    serve: virtiofsdSource,
+    program: daemon() ?? "virtiofsd",
+    name,
+    source,
+    mount_options: readOnly ? "bind,ro" : "bind",
+  });

@@ -1,7 +1,10 @@
 /** The nftables table of a bridged machine's port (docs/internals/workloads/virtual-machines.md#bridged-machines). */
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
 import { failureMessage, nft } from "../../tool.ts";
+
+const ownTableSource = embed(import.meta.url, "./own-table.sh");
 
 export interface Port {
   readonly tap: string;
@@ -92,9 +95,5 @@ flags owner;
 ${renderChain("from_guest", "ingress", tap, [`meta mark ${passed} meta mark set 0 accept`, ...frames, ...rest], 1)}
 ${renderChain("to_guest", "egress", tap, toGuest, 1)}
 }`;
-  return [
-    `printf '%s\\n' ${quoted(rules)} >guard.nft
-{ echo 'include "./guard.nft"'; exec sleep infinity; } | nft --interactive >/dev/null &
-tries=0; until nft list table ${table} >/dev/null 2>&1; do [ $((tries += 1)) -lt 500 ] || exit 1; sleep 0.02; done`,
-  ];
+  return [fillScript(ownTableSource, { rules, table })];
 }

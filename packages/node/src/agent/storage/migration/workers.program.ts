@@ -1,10 +1,7 @@
 /**
- * The programs that read and write a volume's bytes. Each function runs in a process of its own, from its source text, so it may use
- * nothing but its arguments and Node's modules. That keeps the agent's memory flat, and its threads free of storage that hangs.
- * Each ends with its agent.
+ * The workers that read and write a volume's bytes. Arguments: a worker's name, and its task as JSON.
+ * A process of its own keeps the agent's memory flat, and its threads free of storage that hangs. Each ends with its agent.
  */
-/* oxlint-disable unicorn/consistent-function-scoping -- a worker cannot reach what is outside its function. */
-
 import type { Hash } from "node:crypto";
 import type { BigIntStats } from "node:fs";
 import type { Block } from "../../workloads/migration/comparison.ts";
@@ -22,16 +19,37 @@ export interface TreeTask {
   readonly settledBefore: number;
 }
 
+export type Workers = typeof workers;
+
+const workers = { treeDigester, diskCopier, diskDigester, blockDigester, mirrorDigester };
+
+const fs = process.getBuiltinModule("node:fs");
+const blockBytes = 2 ** 20;
+const parent = process.ppid;
+const { createHash, hash } = process.getBuiltinModule("node:crypto");
+const block = Buffer.alloc(blockBytes);
+const zeros = Buffer.alloc(blockBytes);
+const markedBlock = Buffer.alloc(1 + blockBytes).fill("1", 0, 1);
+const { O_NOFOLLOW, O_NONBLOCK, O_NOATIME } = fs.constants;
+const other = Buffer.alloc(blockBytes);
+
+try {
+  workers[process.argv[1] as keyof Workers](JSON.parse(process.argv[2]!));
+} catch (error) {
+  console.error(`Error: ${(error as Error).message}`);
+  process.exit(1);
+}
+
 /** The checksum covers names, types, modes, owners, whole seconds of modification, links and contents. Names are bytes, held as Latin-1. */
-export function treeDigester({ root, cache, read, settledBefore }: TreeTask, { fs, crypto, digestFile }: BlockTools): void {
-  const total = crypto.createHash("sha256");
+function treeDigester({ root, cache, read, settledBefore }: TreeTask): void {
+  const total = createHash("sha256");
   const known = new Map<string, string>();
   const linked = new Map<string, string>();
   const top = Buffer.from(`${root}/.`).toString("latin1");
   const placeOf = (path: string): Buffer => Buffer.from(top + path, "latin1");
   const statOf = (path: string) => fs.lstatSync(placeOf(path), { bigint: true });
   const keyOf = (path: string, { ino, size, mtimeNs, ctimeNs }: BigIntStats): string =>
-    crypto.hash("sha256", `${path}\0${ino}\0${size}\0${mtimeNs}\0${ctimeNs}`, "base64");
+    hash("sha256", `${path}\0${ino}\0${size}\0${mtimeNs}\0${ctimeNs}`, "base64");
   const lines = read !== "all" && fs.existsSync(cache) ? fs.readFileSync(cache) : Buffer.alloc(0);
   for (let at = 0; at + 89 <= lines.length; at += 89)
     known.set(lines.toString("latin1", at, at + 44), lines.toString("latin1", at + 44, at + 88));
@@ -96,89 +114,16 @@ interface DiskTask {
   readonly bytes: number;
 }
 
-/** Each worker gets this as its second argument. */
-export function blockTools() {
-  const fs = process.getBuiltinModule("node:fs");
-  const blockBytes = 2 ** 20;
-  const parent = process.ppid;
-  const crypto = process.getBuiltinModule("node:crypto");
-  const block = Buffer.alloc(blockBytes);
-  const zeros = Buffer.alloc(blockBytes);
-  const markedBlock = Buffer.alloc(1 + blockBytes).fill("1", 0, 1);
-  const { O_NOFOLLOW, O_NONBLOCK, O_NOATIME } = fs.constants;
-  /** A new time of access would have each inode written again. Only root and a file's owner may prevent that. */
-  const openFile = (path: Buffer): number => {
-    try {
-      return fs.openSync(path, O_NOFOLLOW | O_NONBLOCK | O_NOATIME);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EPERM") throw error;
-      return fs.openSync(path, O_NOFOLLOW | O_NONBLOCK);
-    }
-  };
-  return {
-    fs,
-    crypto,
-    block,
-    other: Buffer.alloc(blockBytes),
-    zeros,
-    /** In base64. It opens no link, and reads nothing but a plain file. Each block counts as "1" and its bytes, or as "0" if all are zero. */
-    digestFile: (path: Buffer): string => {
-      const file = openFile(path);
-      try {
-        if (!fs.fstatSync(file).isFile()) return crypto.hash("sha256", "", "base64");
-        let content: Hash | undefined;
-        for (;;) {
-          if (process.ppid !== parent) process.exit(1);
-          let bytes = 0;
-          for (let more = 1; more > 0 && bytes < blockBytes; bytes += more)
-            more = fs.readSync(file, markedBlock, 1 + bytes, blockBytes - bytes, null);
-          const counted = markedBlock.compare(zeros, 0, bytes, 1, 1 + bytes) === 0 ? "0" : markedBlock.subarray(0, 1 + bytes);
-          // A hash object costs as much as hashing a small file.
-          if (bytes < blockBytes) return content?.update(counted).digest("base64") ?? crypto.hash("sha256", counted, "base64");
-          content = (content ?? crypto.createHash("sha256")).update(counted);
-        }
-      } finally {
-        fs.closeSync(file);
-      }
-    },
-    /** Without an offset it reads a stream, which must not end. */
-    fill: (from: number, into: Buffer, offset: number | null): Buffer => {
-      let at = 0;
-      for (let more = 1; more > 0 && at < into.length; at += more)
-        more = fs.readSync(from, into, at, into.length - at, offset === null ? null : offset + at);
-      if (at < into.length && offset === null) throw new Error("the connection broke off");
-      return into.fill(0, at);
-    },
-    put: (to: number, bytes: Buffer, offset: number | null): void => {
-      for (let at = 0; at < bytes.length;)
-        at += fs.writeSync(to, bytes, at, bytes.length - at, offset === null ? null : offset + at);
-    },
-    /** Tells the offset that it has reached on descriptor 3. */
-    eachBlock: (bytes: number, use: (offset: number) => void): void => {
-      for (let offset = 0; offset < bytes; offset += blockBytes) {
-        if (process.ppid !== parent) process.exit(1);
-        use(offset);
-        if (offset % (4 * blockBytes) === 0) fs.writeSync(3, `${offset}\n`);
-      }
-    },
-  };
-}
-export type BlockTools = ReturnType<typeof blockTools>;
-
 /**
  * `list` prints each block's SHA-256, or zeros for a block of zeros. `send` reads such a list of the copy, and prints what differs, as pieces
  * with 6 bytes of offset and 4 of length; an empty one ends them. `write` applies those.
  */
-export function diskCopier(
-  { path, bytes, task }: DiskTask & { readonly task: "list" | "send" | "write" },
-  tools: BlockTools,
-): void {
-  const { fs, crypto, block, other, zeros, fill, put, eachBlock } = tools;
+function diskCopier({ path, bytes, task }: DiskTask & { readonly task: "list" | "send" | "write" }): void {
   const file = fs.openSync(path, task === "write" ? "r+" : "r");
   const head = Buffer.alloc(10);
   const none = Buffer.alloc(32);
   const pageBytes = 4_096;
-  const digestOf = (content: Buffer): Buffer => (content.equals(zeros) ? none : crypto.hash("sha256", content, "buffer"));
+  const digestOf = (content: Buffer): Buffer => (content.equals(zeros) ? none : hash("sha256", content, "buffer"));
   const putPiece = (offset: number, piece: Buffer): void => {
     head.writeUInt32BE(piece.length, head.writeUIntBE(offset, 0, 6));
     for (const each of [head, piece]) put(1, each, null);
@@ -208,34 +153,25 @@ export function diskCopier(
 }
 
 /** Prints the disk's checksum. */
-export function diskDigester({ path, bytes }: DiskTask, { fs, crypto, block, zeros, fill, eachBlock }: BlockTools): void {
+function diskDigester({ path, bytes }: DiskTask): void {
   const file = fs.openSync(path, "r");
-  const total = crypto.createHash("sha256");
+  const total = createHash("sha256");
   eachBlock(bytes, (offset) => void (fill(file, block, offset).equals(zeros) || total.update(`${offset} `).update(block)));
   fs.writeSync(1, total.digest("hex"));
 }
 
 /** Prints the digests of these blocks. */
-export function blockDigester(
-  { path, blocks }: { readonly path: string; readonly blocks: readonly Block[] },
-  { fs, crypto, block, zeros, fill, put }: BlockTools,
-): void {
+function blockDigester({ path, blocks }: { readonly path: string; readonly blocks: readonly Block[] }): void {
   const file = fs.openSync(path, "r");
-  const digests = blocks.map(({ offset }) =>
-    fill(file, block, offset).equals(zeros) ? "" : crypto.hash("sha256", block, "base64"),
-  );
+  const digests = blocks.map(({ offset }) => (fill(file, block, offset).equals(zeros) ? "" : hash("sha256", block, "base64")));
   put(1, Buffer.from(JSON.stringify(digests)), null);
 }
 
 /** Prints the digests of these blocks of a disk and of its mirror. Each pair is read at once, since the guest goes on writing. */
-export function mirrorDigester(
-  task: { readonly path: string; readonly copy: string; readonly blocks: readonly Block[] },
-  { fs, crypto, block, other, zeros, fill, put }: BlockTools,
-): void {
+function mirrorDigester(task: { readonly path: string; readonly copy: string; readonly blocks: readonly Block[] }): void {
   const file = fs.openSync(task.path, "r");
   const copy = fs.openSync(task.copy, "r");
-  const parent = process.ppid;
-  const digestOf = (content: Buffer): string => (content.equals(zeros) ? "" : crypto.hash("sha256", content, "base64"));
+  const digestOf = (content: Buffer): string => (content.equals(zeros) ? "" : hash("sha256", content, "base64"));
   const own = new Array<string>();
   const theirs = new Array<string>();
   for (const { offset } of task.blocks) {
@@ -246,4 +182,57 @@ export function mirrorDigester(
     theirs.push(isEqual ? digest : digestOf(other));
   }
   put(1, Buffer.from(JSON.stringify({ own, theirs })), null);
+}
+
+/** A new time of access would have each inode written again. Only root and a file's owner may prevent that. */
+function openFile(path: Buffer): number {
+  try {
+    return fs.openSync(path, O_NOFOLLOW | O_NONBLOCK | O_NOATIME);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EPERM") throw error;
+    return fs.openSync(path, O_NOFOLLOW | O_NONBLOCK);
+  }
+}
+
+/** In base64. It opens no link, and reads nothing but a plain file. Each block counts as "1" and its bytes, or as "0" if all are zero. */
+function digestFile(path: Buffer): string {
+  const file = openFile(path);
+  try {
+    if (!fs.fstatSync(file).isFile()) return hash("sha256", "", "base64");
+    let content: Hash | undefined;
+    for (;;) {
+      if (process.ppid !== parent) process.exit(1);
+      let bytes = 0;
+      for (let more = 1; more > 0 && bytes < blockBytes; bytes += more)
+        more = fs.readSync(file, markedBlock, 1 + bytes, blockBytes - bytes, null);
+      const counted = markedBlock.compare(zeros, 0, bytes, 1, 1 + bytes) === 0 ? "0" : markedBlock.subarray(0, 1 + bytes);
+      // A hash object costs as much as hashing a small file.
+      if (bytes < blockBytes) return content?.update(counted).digest("base64") ?? hash("sha256", counted, "base64");
+      content = (content ?? createHash("sha256")).update(counted);
+    }
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+/** Without an offset it reads a stream, which must not end. */
+function fill(from: number, into: Buffer, offset: number | null): Buffer {
+  let at = 0;
+  for (let more = 1; more > 0 && at < into.length; at += more)
+    more = fs.readSync(from, into, at, into.length - at, offset === null ? null : offset + at);
+  if (at < into.length && offset === null) throw new Error("the connection broke off");
+  return into.fill(0, at);
+}
+
+function put(to: number, bytes: Buffer, offset: number | null): void {
+  for (let at = 0; at < bytes.length;) at += fs.writeSync(to, bytes, at, bytes.length - at, offset === null ? null : offset + at);
+}
+
+/** Tells the offset that it has reached on descriptor 3. */
+function eachBlock(bytes: number, use: (offset: number) => void): void {
+  for (let offset = 0; offset < bytes; offset += blockBytes) {
+    if (process.ppid !== parent) process.exit(1);
+    use(offset);
+    if (offset % (4 * blockBytes) === 0) fs.writeSync(3, `${offset}\n`);
+  }
 }
