@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
+import type { WorkloadsAnswer } from "@aether/core/internal/scheduling/workload/routes";
 import { requireOpenFiles, spentOn } from "./agents/meters.ts";
 import { Market } from "./auctions/market.ts";
 import { commitLine, machineLine } from "./machine.ts";

@@ -2,7 +2,7 @@
 import type { AuctionWon } from "@aether/core/internal/workloads/auction/events";
 import { SetPool } from "@aether/core/internal/workloads/pool/commands";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
-import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
+import type { WorkloadsAnswer } from "@aether/core/internal/scheduling/workload/routes";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Latency } from "../agents/figures.ts";
 import { latency, spentOn } from "../agents/meters.ts";

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "@aether/cli/internal/testing/operator";
-import type { MigrationShown } from "@aether/core/internal/maintenance/migration/routes";
+import type { MigrationShown } from "@aether/core/internal/migration/vm/routes";
 import { leaderOf, runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { runTool } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";

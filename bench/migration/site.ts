@@ -2,7 +2,7 @@
 import { globSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "@aether/cli/internal/testing/operator";
-import type { MoveShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { MoveShown } from "@aether/core/internal/migration/volume/routes";
 import { runTool } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { prepareSsh } from "../ssh-by-hand.ts";
 import type { VolumeCopy } from "./volume-tables.ts";

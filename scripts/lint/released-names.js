@@ -75,7 +75,7 @@ export const releasedNames = [
       "packages/core/src/kernel/noun.ts": ["v"],
       "packages/core/src/monitoring/alert-rule/member-faults.ts": ["says"],
       "packages/core/src/monitoring/overview/overview-builder.ts": ["sight"],
-      "packages/core/src/workloads/scheduler/batch.ts": ["n"],
+      "packages/core/src/scheduling/auction/batch.ts": ["n"],
       "packages/node/src/agent/storage/backup/job.ts": ["say"],
       "packages/node/src/base/pki/revocations.ts": ["refusalOf"],
       "packages/node/src/cluster/agent-sessions/ports.ts": ["tellLeader"],

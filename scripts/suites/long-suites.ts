@@ -38,6 +38,7 @@ export const longSuites: readonly Suite[] = [
       "packages/cli/src/delivery/templates",
       "packages/cli/src/delivery/backup",
       ...domains("storage"),
+      "packages/core/src/migration/volume",
     ],
   },
   {
@@ -74,7 +75,8 @@ export const longSuites: readonly Suite[] = [
     cost: "core",
     process: ["packages/cli/src/delivery/deploy/careful.process.test.ts"],
     covers: [
-      "packages/core/src/workloads/scheduler",
+      "packages/core/src/scheduling",
+      "packages/core/src/storage/claim",
       "packages/core/src/delivery/application",
       "packages/node/src/agent/delivery/addresses",
     ],
@@ -140,7 +142,7 @@ export const longSuites: readonly Suite[] = [
     covers: [
       "packages/node/src/agent/workloads/runtime/vm",
       "packages/node/src/agent/storage/replication",
-      "packages/core/src/workloads/scheduler/machine-changes.ts",
+      "packages/core/src/scheduling/plan/machine-changes.ts",
     ],
   },
   {
@@ -151,7 +153,7 @@ export const longSuites: readonly Suite[] = [
     covers: [
       ...domains("network"),
       ...["workloads/migration", "workloads/runtime/vm"].map((at) => `packages/node/src/agent/${at}`),
-      "packages/core/src/maintenance/migration",
+      "packages/core/src/migration/vm",
       "fixtures/workloads/vm-image",
     ],
   },
@@ -176,6 +178,8 @@ export const longSuites: readonly Suite[] = [
     process: ["packages/cli/src/cluster/upgrade/running-cluster.process.test.ts"],
     covers: [
       ...domains("delivery", "storage", "workloads"),
+      "packages/core/src/scheduling",
+      "packages/core/src/sources/data-guard",
       ...["core", "node", "cli"].flatMap((name) => [`packages/${name}/src/cluster/upgrade`, `packages/${name}/src/sources`]),
       "packages/node/src/agent/maintenance/upgrade",
       "fixtures/releases",
@@ -224,7 +228,7 @@ export const longSuites: readonly Suite[] = [
     covers: [
       ...operations,
       ...["core/src", "node/src/agent"].flatMap((at) => [`packages/${at}/storage/drbd`, `packages/${at}/sites`]),
-      "packages/core/src/maintenance/volume-migration",
+      "packages/core/src/migration/volume",
       "packages/cli/src/sites/testing",
     ],
   },

@@ -42,10 +42,9 @@ describe("the table of suites", () => {
   it.for([
     ["maintenance/rollout", ["rollouts", "hosts"]],
     ["maintenance/operation", ["rollouts", "migrations", "flips", "sites", "bundles", "hosts", "old-releases", "workloads"]],
-    ["maintenance/migration", ["migrations"]],
-    ["maintenance/volume-migration", ["migrations", "sites"]],
-    ["workloads/migration", ["migrations"]],
-    ["storage/migration", ["migrations"]],
+    ["migration/vm", ["migrations"]],
+    ["migration/volume", ["migrations", "sites"]],
+    ["scheduling/plan", ["workloads"]],
   ] as const)("makes suites due when the rules in %s change", ([folder, due]) => {
     const rules = `packages/core/src/${folder}/new-rule.ts`;
     const covering = suites.filter(({ covers }) => covers.some((path) => isWithin(rules, path)));

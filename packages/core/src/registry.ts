@@ -9,9 +9,11 @@ import { withAdminGuard } from "./identity/admin/guard.ts";
 import { identityDomain } from "./identity/nouns.ts";
 import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
+import { migrationDomain } from "./migration/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
 import { withNetworkGuard } from "./network/mode/guard.ts";
 import { networkDomain } from "./network/nouns.ts";
+import { schedulingDomain } from "./scheduling/nouns.ts";
 import { sitesDomain } from "./sites/nouns.ts";
 import { withSiteGates } from "./sites/profile/gates.ts";
 import { withObserverGuard } from "./sites/observer/guard.ts";
@@ -42,7 +44,9 @@ export const domains: readonly DomainWithKinds[] = [
   storageDomain,
   fencingDomain,
   metalDomain,
+  schedulingDomain,
   maintenanceDomain,
+  migrationDomain,
   bundlesDomain,
   deliveryDomain,
   networkDomain,

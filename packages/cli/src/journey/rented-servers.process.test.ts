@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { exit } from "../base/terminal/failure.ts";
 import { emptyAndShrinkGroup, formGroup } from "./testing/rented/group.ts";
 import { checkAndFixHosts } from "./testing/rented/host-check.ts";

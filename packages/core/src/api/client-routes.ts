@@ -529,9 +529,6 @@ export const clientRoutes = {
     get: "GET /v1/owners/{kind}/{name}",
     remove: "DELETE /v1/owners/{kind}/{name}",
   },
-  rebalance: {
-    plan: "GET /v1/rebalance",
-  },
   images: {
     resolve: "GET /v1/images/digest",
     settings: "GET /v1/images/settings",
@@ -541,6 +538,9 @@ export const clientRoutes = {
   },
   failureDomains: {
     list: "GET /v1/failure-domains",
+  },
+  rebalance: {
+    plan: "GET /v1/rebalance",
   },
   nodes: {
     list: "GET /v1/nodes",
@@ -660,8 +660,8 @@ export interface DeclaredGroups {
   machines: typeof import("../metal/machine/routes.ts").machineRoutes;
   machineClaims: typeof import("../metal/machine/claim-routes.ts").claimRoutes;
   tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
-  workloads: typeof import("../storage/volume/routes.ts").volumeRoutes &
-    typeof import("../workloads/workload/routes.ts").workloadRoutes;
+  workloads: typeof import("../scheduling/workload/routes.ts").workloadRoutes &
+    typeof import("../storage/volume/routes.ts").volumeRoutes;
   vmBackups: typeof import("../storage/vm-backup/routes.ts").vmBackupRoutes;
   volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
   applicationBackups: typeof import("../storage/backup/sets/routes.ts").backupSetRoutes;
@@ -692,7 +692,7 @@ export interface DeclaredGroups {
   receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
   auditSinks: typeof import("../sites/audit-sink/routes.ts").auditSinkRoutes;
   git: typeof import("../sources/git-source/routes.ts").gitSourceRoutes;
-  migrations: typeof import("../maintenance/migration/routes.ts").migrationRoutes;
+  migrations: typeof import("../migration/vm/routes.ts").migrationRoutes;
   nodeRoles: typeof import("../bundles/node-role/routes.ts").nodeRoleRoutes;
   operations: typeof import("../maintenance/operation/routes.ts").operationRoutes;
   rke2: typeof import("../bundles/rke2/routes.ts").rke2Routes;
@@ -705,7 +705,7 @@ export interface DeclaredGroups {
   siteProfile: typeof import("../sites/profile/routes.ts").siteProfileRoutes;
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
-  volumeMigrations: typeof import("../maintenance/volume-migration/routes.ts").volumeMigrationRoutes;
+  volumeMigrations: typeof import("../migration/volume/routes.ts").volumeMigrationRoutes;
   hostGrants: typeof import("../workloads/host-grant/routes.ts").hostGrantRoutes;
   hostKeys: typeof import("../metal/host-key/routes.ts").hostKeyRoutes;
   logSinks: typeof import("../monitoring/log-sink/routes.ts").logSinkRoutes;
@@ -715,10 +715,10 @@ export interface DeclaredGroups {
   vmRoutes: typeof import("../delivery/vm-route/routes.ts").vmRouteRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
-  rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;
   names: typeof import("../workloads/names/routes.ts").nameRoutes;
   failureDomains: typeof import("../metal/machine/failure-domain-routes.ts").failureDomainRoutes;
+  rebalance: typeof import("../scheduling/rebalance/routes.ts").rebalanceRoutes;
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   hostChecks: typeof import("../maintenance/host-check/routes.ts").hostCheckRoutes;

@@ -3,8 +3,6 @@ import { agentUpgrade } from "./agent-upgrade/kind.ts";
 import { agentUpgradeRoutes } from "./agent-upgrade/routes.ts";
 import { disruption } from "./disruption/disruption.ts";
 import { hostCheckRoutes } from "./host-check/routes.ts";
-import { vmMigration } from "./migration/kind.ts";
-import { migration } from "./migration/nouns.ts";
 import { rosterRoutes } from "./nodes/routes.ts";
 import type { DomainWithKinds } from "./operation/kind.ts";
 import { protection } from "./protection/protection.ts";
@@ -12,17 +10,9 @@ import { nodeReboot, reboot } from "./reboot/nouns.ts";
 import { restart, restartRules } from "./restart/kind.ts";
 import { rolloutKind } from "./rollout/kind.ts";
 import { rolloutNouns } from "./rollout/nouns.ts";
-import { volumeMigration } from "./volume-migration/kind.ts";
-import { volumeMigrationNoun } from "./volume-migration/nouns.ts";
 
 export const maintenanceDomain: DomainWithKinds = {
-  nouns: [reboot, nodeReboot, disruption, protection, migration, ...rolloutNouns, volumeMigrationNoun],
+  nouns: [reboot, nodeReboot, disruption, protection, ...rolloutNouns],
   routes: [rosterRoutes, agentUpgradeRoutes, hostCheckRoutes],
-  operationKinds: [
-    rolloutKind,
-    vmMigration,
-    volumeMigration,
-    { ...agentUpgrade, rules: agentUpgradeRules },
-    { ...restart, rules: restartRules },
-  ],
+  operationKinds: [rolloutKind, { ...agentUpgrade, rules: agentUpgradeRules }, { ...restart, rules: restartRules }],
 };

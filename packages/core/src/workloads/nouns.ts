@@ -4,9 +4,7 @@ import { access } from "./exec/access.ts";
 import { pinnedImage } from "./pinned-image/pinned-image.ts";
 import { placement } from "./placement/placement.ts";
 import { pool } from "./pool/pool.ts";
-import { rebalanceRoutes } from "./rebalance/routes.ts";
 import { roster } from "./roster/roster.ts";
-import { auction } from "./scheduler/nouns.ts";
 import { secretStore } from "./secret-store/secret-store.ts";
 import { secretStoreOutage } from "./secret-store-outage/secret-store-outage.ts";
 import { secretVersion } from "./secret-version/secret-version.ts";
@@ -15,7 +13,6 @@ import { imageRoutes } from "./secret/image-routes.ts";
 import { memberSecretUsers } from "./secret/member-users.ts";
 import { successor } from "./successor/successor.ts";
 import { tenant } from "./tenant/tenant.ts";
-import { workload } from "./workload/workload.ts";
 import { nameRoutes } from "./names/routes.ts";
 import { addressHold, nic, vmNetwork } from "./network/nouns.ts";
 import { hostGrant } from "./host-grant/host-grant.ts";
@@ -26,9 +23,7 @@ export const workloadsDomain: Domain = {
     artifact,
     pool,
     tenant,
-    workload,
     placement,
-    auction,
     secretStore,
     secretStoreOutage,
     secretVersion,
@@ -40,6 +35,6 @@ export const workloadsDomain: Domain = {
     hostGrant,
     roster,
   ],
-  routes: [rebalanceRoutes, imageRoutes, nameRoutes],
+  routes: [imageRoutes, nameRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],
 };

@@ -1,5 +1,5 @@
 /** An AetherMachine's virtual machine is an AetherVirtualDeployment of its name, which it owns. */
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { marksOf } from "../deployment/marks.ts";
 import { isOwn, removeWorkload } from "../deployment/owned-workload.ts";
 import { stoppingText } from "../deployment/status.ts";

@@ -1,7 +1,7 @@
 /** The consent to a changed spec that leaves data behind: an annotation of the object that names the volumes. */
-import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
-import { noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
-import { formatVolumeAtStake } from "@aether/core/internal/storage/stakes/text";
+import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
+import { noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import type { KubeObject } from "../kube/objects.ts";
 import { Interruption, stalled } from "../reconcile/outcome.ts";
 

@@ -1,5 +1,5 @@
 /** Whether a workload is an object's, and how its owner changes and removes it. */
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { ifFound, type Aether } from "../aether/client.ts";
 import { AetherError } from "../aether/connection.ts";
 import type { KubeObject } from "../kube/objects.ts";

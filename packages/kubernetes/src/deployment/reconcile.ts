@@ -1,5 +1,5 @@
 /** An AetherVirtualDeployment is one workload, which it owns. Every step can be repeated, and nothing is remembered between two passes. */
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { keptRunningLabel } from "@aether/core/internal/sources/ownership/kept-running";
 import { ifFound, isRefused } from "../aether/client.ts";

@@ -1,4 +1,4 @@
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { expect, it } from "vitest";
 import { describeWorkload } from "./status.ts";
 

@@ -1,5 +1,5 @@
 /** A workload, as its object shows it. Nothing in it changes by time alone, so an idle cluster causes no writes. */
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { vmProviderId } from "../base/provider-id.ts";
 import { ready, unknown, working, type Outcome } from "../reconcile/outcome.ts";
 import { labelKeys } from "./marks.ts";

@@ -1,7 +1,7 @@
 /** A VMVolumeMigration is one operation in Aether. */
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
-import type { MoveRequest } from "@aether/core/internal/storage/migration/commands";
+import type { MoveRequest } from "@aether/core/internal/migration/volume/commands";
 import { ifFound, type Aether } from "../aether/client.ts";
 import type { Pass } from "../reconcile/controller.ts";
 import { ready, stalled, working, type Outcome } from "../reconcile/outcome.ts";

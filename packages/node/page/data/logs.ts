@@ -1,7 +1,7 @@
 /** Reads the output of an instance (docs/internals/cluster/streams.md). */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { openSocket } from "./api.ts";
 import { state, type Problem } from "./state.ts";
 

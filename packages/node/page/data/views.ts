@@ -1,7 +1,7 @@
 /** What a view gives to the frame, to the search and to other views, and the views that are loaded so far. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { FunctionComponent } from "preact";
 import type { Hit } from "../text/search.ts";
 import { viewLines } from "../text/views.ts";

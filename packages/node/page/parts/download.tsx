@@ -1,5 +1,5 @@
 /** Saves the whole logs of instances as one file, one after the other and byte for byte. */
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { readLog } from "../data/logs.ts";
 import { update, type Problem } from "../data/state.ts";

@@ -1,7 +1,7 @@
 /** Instances of workloads, and the auction that placed one. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AuctionEvent } from "@aether/core/internal/workloads/auction/events";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { Resources } from "@aether/core/internal/workloads/spec/spec";
 import type { ComponentChildren } from "preact";
 import { href } from "../data/navigation.ts";

@@ -1,5 +1,5 @@
 /** The output of instances, live. A search reads their whole logs, and keeps the lines that match. */
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { readLog, type Position } from "../data/logs.ts";
 import { state, type Problem } from "../data/state.ts";

@@ -1,9 +1,9 @@
 /** What a change puts at stake, in the dialog that makes the change, and the person's consent to it. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { Consent } from "@aether/core/internal/storage/stakes/commands";
-import { joinStakes, noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
-import { formatStakes } from "@aether/core/internal/storage/stakes/text";
+import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import { joinStakes, noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import { useEffect, useState } from "preact/hooks";
 import { call, failure } from "../data/api.ts";
 import { counted } from "../text/words.ts";

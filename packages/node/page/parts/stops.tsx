@@ -1,7 +1,7 @@
 /** The buttons that stop, start and restart an application, a service or one instance. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { request } from "../data/api.ts";
 import { aether } from "../text/command.ts";
 import { Action } from "./action.tsx";

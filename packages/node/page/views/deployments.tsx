@@ -17,7 +17,7 @@ import type {
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { ComponentChild } from "preact";
 import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";

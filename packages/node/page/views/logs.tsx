@@ -1,6 +1,6 @@
 /** The output of a workload or of all services of an application, at `#/logs/KIND%2FNAME`. The filter `service` chooses one. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useEffect, useState } from "preact/hooks";
 import { href, setFilter } from "../data/navigation.ts";
 import { isPast, state } from "../data/state.ts";

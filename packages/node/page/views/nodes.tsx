@@ -6,7 +6,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
 import type { NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
-import type { NodeInstances } from "@aether/core/internal/workloads/workload/routes";
+import type { NodeInstances } from "@aether/core/internal/scheduling/workload/routes";
 import { useMemo } from "preact/hooks";
 import { setFilter } from "../data/navigation.ts";
 import { isPast, shown, state } from "../data/state.ts";

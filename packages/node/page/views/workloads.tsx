@@ -1,7 +1,7 @@
 /** The list of workloads, and one with its instances, their usage and output, and its definition. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadsAnswer } from "@aether/core/internal/scheduling/workload/routes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useMemo } from "preact/hooks";
 import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";

@@ -18,7 +18,7 @@ import { ChooseNetworkRelay, namesMax, UpdateNetworkNodes } from "@aether/core/i
 import { planNodes, type Plan } from "@aether/core/internal/network/node/plan";
 import { planRelayChange } from "@aether/core/internal/network/node/relays";
 import { networkNodes } from "@aether/core/internal/network/node/state";
-import { migrations } from "@aether/core/internal/workloads/migration/state";
+import { migrations } from "@aether/core/internal/migration/vm/state";
 import { findOwner } from "@aether/core/internal/workloads/names/grant";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";

@@ -8,7 +8,7 @@ import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { World } from "@aether/core/internal/kernel/world";
 import { resolveName } from "@aether/core/internal/workloads/names/resolve";
-import { visibleWorkload } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { visibleWorkload } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";

@@ -6,7 +6,7 @@ import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands 
 import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
-import { previewStakes } from "@aether/core/internal/sources/data-guard/preview";
+import { previewStakes } from "@aether/core/internal/sources/apply/preview-stakes";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { readPoint } from "../cluster/gateway/operations.ts";

@@ -2,7 +2,7 @@
 import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
-import { findUsers, planMove } from "@aether/core/internal/maintenance/volume-migration/plan";
+import { findUsers, planMove } from "@aether/core/internal/migration/volume/plan";
 import { findVolumesWithoutBackup } from "@aether/core/internal/monitoring/health/checklist";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
@@ -11,7 +11,7 @@ import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
 import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
 import { resolveName } from "@aether/core/internal/workloads/names/resolve";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { liveUsersOf } from "@aether/core/internal/workloads/placement/volume-users";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";

@@ -1,5 +1,5 @@
-/** Says when a drain waits to protect a workload's availability. The rule itself is in core's `scheduler/availability-budget.ts`. */
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+/** Says when a drain waits to protect a workload's availability. The rule is in core's `scheduling/plan/availability-budget.ts`. */
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
 import { tiesTo } from "./read.ts";
 

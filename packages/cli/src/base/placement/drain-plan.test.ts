@@ -1,4 +1,4 @@
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import type { Api } from "../context/api.ts";

@@ -1,6 +1,6 @@
 /** What a drain would do to each instance, as far as the cluster knows before any auction. */
 import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { confirm } from "../terminal/confirm.ts";

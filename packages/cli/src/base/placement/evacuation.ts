@@ -1,5 +1,5 @@
 /** What happens to the instances of a node that drains. */
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
 import { explainHeldStop, limitText } from "./availability.ts";

@@ -1,6 +1,6 @@
 /** Reads workloads and their instances. */
 import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { listRoute } from "../context/list-items.ts";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";

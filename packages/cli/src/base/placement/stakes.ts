@@ -1,7 +1,7 @@
 /** Asks the cluster what a command would put at stake, and sends the command with the consent to that. */
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { Consent } from "@aether/core/internal/storage/stakes/commands";
-import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
+import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { Failure } from "../terminal/failure.ts";
 

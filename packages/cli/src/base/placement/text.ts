@@ -1,7 +1,7 @@
 /** Instances in words. */
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
-import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/workload/shapes";
 import { printable } from "../terminal/printable.ts";
 import type { Paint } from "../terminal/shell.ts";
 import { humanDuration, type Column } from "../terminal/table.ts";

@@ -1,5 +1,5 @@
 /** What instances use, read and in words. */
-import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
+import type { InstanceUsageShown } from "@aether/core/internal/scheduling/workload/usage";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { clientOf, type Api } from "../context/api.ts";
 import type { Column } from "../terminal/table.ts";

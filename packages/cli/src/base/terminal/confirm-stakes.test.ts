@@ -1,4 +1,4 @@
-import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { expect, it } from "vitest";
 import { sendWithConsent } from "../placement/stakes.ts";
 import { askForConsent, confirmStakes } from "./confirm-stakes.ts";

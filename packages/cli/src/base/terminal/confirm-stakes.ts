@@ -1,7 +1,7 @@
 /** Shows what a change puts at stake, and gets a person's consent to it (docs/guides/storage/data-protection.md). */
-import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
-import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
-import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/stakes/text";
+import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
+import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/consent/text";
 import type { Invocation } from "./command.ts";
 import { exit, Failure } from "./failure.ts";
 import { printable } from "./printable.ts";

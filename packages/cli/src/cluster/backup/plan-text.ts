@@ -1,6 +1,6 @@
 /** What a restore would change, or what differs between two commits, for people. */
 import type { NounName } from "@aether/core/internal/catalog";
-import { formatVolumeAtStake } from "@aether/core/internal/storage/stakes/text";
+import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import type { RestorePlan } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
-import type { Consent } from "@aether/core/internal/storage/stakes/commands";
+import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { sendWithConsent } from "../../base/placement/stakes.ts";

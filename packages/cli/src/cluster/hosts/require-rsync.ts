@@ -2,7 +2,7 @@
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { nodeOf } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
-import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import type { Api } from "../../base/context/api.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { WebSocket } from "ws";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { RuntimeApi } from "@aether/node/internal/agent/delivery/ingress/haproxy/runtime-api";
 import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";

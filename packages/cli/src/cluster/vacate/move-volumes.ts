@@ -1,9 +1,9 @@
 /** Migrates the volumes of a node to other nodes, before `aether node replace` gives up its disk. */
 import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
-import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
-import { unconfirmedVolumes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
+import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
+import { unconfirmedVolumes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";

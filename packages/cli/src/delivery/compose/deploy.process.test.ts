@@ -1,7 +1,7 @@
 /** On a real cluster. Its node need not run containers: what counts is what the cluster is given. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import {
   hasRegistry,
   pushArchive,

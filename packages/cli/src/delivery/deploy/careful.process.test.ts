@@ -1,7 +1,7 @@
 /** docs/guides/delivery/careful-updates.md on a real cluster: three members with volumes, which keep connections to each other. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";

@@ -9,8 +9,8 @@ import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/
 import { listReleaseControls } from "@aether/core/internal/delivery/release/route-ports";
 import { listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
-import type { Consent } from "@aether/core/internal/storage/stakes/commands";
-import { hasStakes } from "@aether/core/internal/storage/stakes/shapes";
+import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";

@@ -1,7 +1,7 @@
 /** A deployment that no node of the cluster can ever run fails at once, and does not wait for its deadline. */
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
 import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";

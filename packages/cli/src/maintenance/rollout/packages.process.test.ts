@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import {
   buildRepository,
   DebianRoot,

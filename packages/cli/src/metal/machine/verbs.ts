@@ -1,6 +1,6 @@
 /** The commands that change a machine's phase. */
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
-import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
+import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";

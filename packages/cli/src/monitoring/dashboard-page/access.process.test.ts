@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { fillPath, pathPattern } from "@aether/core/internal/kernel/route";
 import type { Found } from "@aether/core/internal/monitoring/overview/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { startProvider, type RealProvider } from "@aether/node/internal/identity/login/testing/real-provider";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { buildImage, canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { levelFor } from "@aether/core/internal/kernel/features";
 import type { ForwardRequest } from "@aether/core/internal/workloads/exec/routes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { primaryRole, roleNamesOf } from "@aether/core/internal/workloads/spec/roles";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { connect } from "../../base/context/connection.ts";

@@ -1,7 +1,7 @@
 /** A real guest on a tap, between two agents with routers. The tests share the guest, and its open connections. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { MigrationShown } from "@aether/core/internal/maintenance/migration/routes";
+import type { MigrationShown } from "@aether/core/internal/migration/vm/routes";
 import { canMakeSite } from "@aether/node/internal/agent/network/tunnels/testing/namespace-site";
 import { buildImage, canRunGuests, has, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";

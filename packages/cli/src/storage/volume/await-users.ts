@@ -1,6 +1,6 @@
 /** A restore's job ends when the data is in place. The instances that it has stopped serve only some time later. */
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
-import { formatStakes } from "@aether/core/internal/storage/stakes/text";
+import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import type { Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readDiskStakes } from "./disk-stakes.ts";

@@ -1,5 +1,5 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
-import { withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import { withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";

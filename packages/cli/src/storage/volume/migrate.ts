@@ -1,9 +1,9 @@
 /** `aether volume migrate`. */
-import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
+import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
-import type { MovePlanShown, MoveShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { MovePlanShown, MoveShown } from "@aether/core/internal/migration/volume/routes";
 import { isSamePlace, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";

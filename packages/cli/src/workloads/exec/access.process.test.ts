@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chooseContext, readContexts, type Context } from "../../base/context/contexts.ts";

@@ -1,6 +1,6 @@
 /** `aether logs`: one stream for each placement. To follow, it watches the workload for new placements and resumes streams that break. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";

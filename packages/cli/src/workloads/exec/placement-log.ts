@@ -1,7 +1,7 @@
 /** Prints the log of one placement, and remembers how far it has come. */
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { LogPosition } from "@aether/node/internal/agent/workloads/streams/hop";
 import { channels, type StreamEnd } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import type { Context } from "../../base/context/contexts.ts";

@@ -1,7 +1,7 @@
 /** Searches of logs, typed at a cluster of three members with agents. The steps build on each other. */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";

@@ -3,7 +3,7 @@ import type { Readable } from "node:stream";
 import type { StreamRequest } from "@aether/core/internal/workloads/exec/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { reasons, reject } from "@aether/core/internal/kernel/command";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { hopOptions, type LogPosition } from "@aether/node/internal/agent/workloads/streams/hop";
 import { channels, StreamEnd } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { openHop } from "@aether/node/internal/cluster/client/open-hop";

@@ -1,8 +1,8 @@
 /** Starts a live migration, and follows it to its end. */
 import { randomBytes } from "node:crypto";
-import type { MigrationShown } from "@aether/core/internal/maintenance/migration/routes";
+import type { MigrationShown } from "@aether/core/internal/migration/vm/routes";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
-import type { MigrateInstance } from "@aether/core/internal/workloads/migration/commands";
+import type { MigrateInstance } from "@aether/core/internal/migration/vm/commands";
 import { workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { unrecorded } from "@aether/core/internal/workloads/placement/machine-record";
 import { clientOf, once, type Api } from "../../base/context/api.ts";

@@ -1,6 +1,6 @@
 /** Tells what a migration does not take along: the undo of a restore, and the snapshots of DRBD volumes. */
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
-import type { KeptData } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { KeptData } from "@aether/core/internal/workloads/workload/shapes";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

@@ -1,7 +1,7 @@
 /** `aether workload migrate`. */
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

@@ -1,6 +1,6 @@
 /** Live migrations of a real guest on a real cluster, as a host of its LAN sees them. The tests share the guest. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MigrationShown } from "@aether/core/internal/maintenance/migration/routes";
+import type { MigrationShown } from "@aether/core/internal/migration/vm/routes";
 import { canMakeLan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
 import { Monitor } from "@aether/node/internal/agent/workloads/runtime/vm/monitor";
 import { askMonitor } from "@aether/node/internal/agent/workloads/runtime/vm/qmp";

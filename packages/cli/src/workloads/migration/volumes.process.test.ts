@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { MoveShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { MoveShown } from "@aether/core/internal/migration/volume/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";

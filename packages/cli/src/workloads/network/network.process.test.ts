@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { canMakeLan, declareLan, dhcpClient, Lan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";

@@ -1,4 +1,4 @@
-import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
+import type { Move, RebalancePlan } from "@aether/core/internal/scheduling/rebalance/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { textIn } from "@aether/system/internal/read-or-empty";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ArtifactShown } from "@aether/core/internal/workloads/artifact/routes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { openStream } from "../exec/stream.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";

@@ -1,5 +1,5 @@
 /** What nodes or a tenant have reserved, in words. */
-import type { Usage } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { Usage } from "@aether/core/internal/workloads/capacity/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Column } from "../../base/terminal/table.ts";
 

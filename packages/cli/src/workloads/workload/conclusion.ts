@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";

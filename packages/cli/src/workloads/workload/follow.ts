@@ -1,7 +1,7 @@
 /** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { Api, Written } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";

@@ -1,6 +1,6 @@
 import { eventCatalog, type NounName } from "@aether/core/internal/catalog";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { Api, EntryAnswer } from "../../base/context/api.ts";
 import { newestEntries } from "../../base/history/newest-entries.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";

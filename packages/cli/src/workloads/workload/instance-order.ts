@@ -2,7 +2,7 @@
 import { StartWorkloadInstance } from "@aether/core/internal/delivery/application/commands";
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readStakes } from "../../base/placement/stakes.ts";

@@ -1,4 +1,4 @@
-import type { WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadSummary } from "@aether/core/internal/workloads/workload/shapes";
 import { allItems } from "../../base/context/list-items.ts";
 import { changeLines, poll } from "../../base/context/poll.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";

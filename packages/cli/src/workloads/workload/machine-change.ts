@@ -1,7 +1,7 @@
-/** What a new spec means for a machine that runs, in words. The leader decides it in core/src/workloads/scheduler/machine-changes.ts. */
+/** What a new spec means for a machine that runs, in words. The leader decides it in core/src/scheduling/plan/machine-changes.ts. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { hasScratchRoot } from "@aether/core/internal/workloads/scheduler/migratable";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { hasScratchRoot } from "@aether/core/internal/scheduling/mobility/migratable";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isLiveChange } from "@aether/core/internal/workloads/spec/live-change";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { printable } from "../../base/terminal/printable.ts";

@@ -1,7 +1,7 @@
 /** Decides from a workload's state whether the start that a command follows has succeeded, has failed, or is still open. */
 import { isCheckingNode } from "@aether/core/internal/workloads/auction/reasons";
 import { uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
 
 /** An outcome is final only once it has lasted `holdMs`. */

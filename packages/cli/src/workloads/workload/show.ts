@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ShownRefusal } from "@aether/core/internal/network/status/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
 import { readTarget } from "../exec/instances.ts";

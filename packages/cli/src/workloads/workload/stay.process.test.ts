@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { ArtifactFolder } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { Launcher } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";

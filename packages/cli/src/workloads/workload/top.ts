@@ -1,6 +1,6 @@
 /** `aether workload top [WORKLOAD]`: what each instance uses. */
 import { nameCell } from "@aether/core/internal/workloads/names/words";
-import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
+import type { InstanceUsageShown } from "@aether/core/internal/scheduling/workload/usage";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { paintState } from "../../base/placement/text.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { AuctionWon, type Bid } from "@aether/core/internal/workloads/auction/events";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { retryMs } from "@aether/core/internal/scheduling/workload/show";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Api } from "../../base/context/api.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { drill } from "./events.ts";
 import { between, Index, text } from "../../kernel/fields.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { consentFields, StakesShape } from "../../storage/stakes/commands.ts";
+import { consentFields, StakesShape } from "../../storage/consent/commands.ts";
 
 const Text = Schema.String;
 /** The index and the time of the log entry that recorded something. */

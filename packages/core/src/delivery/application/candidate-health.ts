@@ -2,11 +2,11 @@
 import type { DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";
-import { isStateful } from "../../workloads/scheduler/careful-update.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
-import { planWorkload } from "../../workloads/scheduler/plan.ts";
-import { summariseWorkload } from "../../workloads/scheduler/show.ts";
-import { hasInputs } from "../../workloads/scheduler/succession.ts";
+import { isStateful } from "../../scheduling/plan/careful-update.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
+import { planWorkload } from "../../scheduling/plan/plan.ts";
+import { summariseWorkload } from "../../scheduling/workload/show.ts";
+import { hasInputs } from "../../scheduling/plan/succession.ts";
 import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";

@@ -9,11 +9,11 @@
  */
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { applicationOwner, ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { applicationOwner, ownerOfVolume } from "../../storage/consent/volume.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { keptNamesIn } from "../../workloads/names/kept.ts";
 import { scopedNamesIn, type ScopedName } from "../../workloads/names/names.ts";
-import { usedNameRefusal } from "../../workloads/workload/decide.ts";
+import { usedNameRefusal } from "../../workloads/workload/declare.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { routings } from "../routing/state.ts";
 import { services } from "./state.ts";

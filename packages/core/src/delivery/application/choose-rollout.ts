@@ -3,7 +3,7 @@ import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { isStateful } from "../../workloads/scheduler/careful-update.ts";
+import { isStateful } from "../../scheduling/plan/careful-update.ts";
 import type { DeclaredService } from "../release/release.ts";
 import { carefulRollout, fastRollout, type Rollout } from "../release/rollout.ts";
 import { sizeAfter } from "./resizing.ts";

@@ -32,7 +32,7 @@ import { cloudTlsRequestRefusal } from "../routing/cloud-tls.ts";
 import { pathFault } from "../routing/path.ts";
 import { isHttp } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
-import { declareRefusal, usedNameRefusal } from "../../workloads/workload/decide.ts";
+import { declareRefusal, usedNameRefusal } from "../../workloads/workload/declare.ts";
 import { routeGrantRefusal } from "../../workloads/tenant/grants.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { joinFullName } from "../../workloads/names/names.ts";

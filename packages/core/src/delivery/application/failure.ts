@@ -2,8 +2,8 @@
 import type { World } from "../../kernel/world.ts";
 import { showLastLines, type LastLinesShown } from "../../workloads/placement/failure.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
-import { placementPresence } from "../../workloads/scheduler/eligibility.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
+import { placementPresence } from "../../workloads/placement/eligibility.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
 import type { Deployment } from "../deployment/state.ts";
 import { serviceOf, workloadName } from "../release/release.ts";
 import { crashesMax, nameOf, statusText } from "./candidate-health.ts";

@@ -1,9 +1,9 @@
 /** How far each instance has come, in the update of a service with volumes and in its rollback. Nothing of it is stored. */
 import type { World } from "../../kernel/world.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
-import { hasFailedOnce } from "../../workloads/scheduler/careful-update.ts";
-import { isReady, listInstances, type Instance } from "../../workloads/scheduler/instances.ts";
-import { instanceNameOf } from "../../workloads/scheduler/stopped-instances.ts";
+import { hasFailedOnce } from "../../scheduling/plan/careful-update.ts";
+import { isReady, listInstances, type Instance } from "../../workloads/placement/instances.ts";
+import { instanceNameOf } from "../../workloads/workload/stopped-instances.ts";
 import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import type { DeploymentRow } from "../deployment/state.ts";
 import { statusText } from "./candidate-health.ts";

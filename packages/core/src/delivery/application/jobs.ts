@@ -4,7 +4,7 @@ import type { State } from "../deployment/transitions.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 import {
   WorkloadReleased,
   WorkloadRemoved,

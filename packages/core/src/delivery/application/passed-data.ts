@@ -1,6 +1,6 @@
 /** Tells of data that a new service or job might have been meant to continue, and that it does not get because it is another's. */
 import type { World } from "../../kernel/world.ts";
-import { ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { ownerOfVolume } from "../../storage/consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { fullNameOf, joinFullName, scopedNameOf } from "../../workloads/names/names.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";

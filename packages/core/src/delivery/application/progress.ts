@@ -7,7 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
-import { isGateClosed } from "../../workloads/scheduler/careful-update.ts";
+import { isGateClosed } from "../../scheduling/plan/careful-update.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { ServiceReleased } from "./events.ts";
 import {

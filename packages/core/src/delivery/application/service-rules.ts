@@ -11,7 +11,7 @@ import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { isGuarded, withGuardsOf } from "../routing/guards.ts";
 import { isHttp } from "../routing/plan.ts";
 import { routeText, type Route } from "../routing/spec.ts";
-import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import * as commands from "./commands.ts";

@@ -5,8 +5,8 @@ import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
-import { isStateful } from "../../workloads/scheduler/careful-update.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
+import { isStateful } from "../../scheduling/plan/careful-update.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service, ServiceRow } from "./state.ts";
 

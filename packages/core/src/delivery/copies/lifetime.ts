@@ -8,7 +8,7 @@ import { reject, type DecideContext, type Rejection } from "../../kernel/command
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { applicationOwner, ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { applicationOwner, ownerOfVolume } from "../../storage/consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";

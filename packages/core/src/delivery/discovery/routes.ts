@@ -9,8 +9,8 @@ import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } 
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isServing, placements, type Placement } from "../../workloads/placement/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
-import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
+import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { lastingPorts } from "./address.ts";

@@ -21,7 +21,7 @@ import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { volumeMigrations } from "../../storage/migration/state.ts";
+import { volumeMigrations } from "../../migration/volume/state.ts";
 import { fencings, isProvided } from "../levels/state.ts";
 import { isHeard } from "./deletion.ts";
 import { quorumShortfall } from "./guards.ts";

@@ -2,7 +2,7 @@
 import type { World } from "../../kernel/world.ts";
 import { copiesOf, copyOn } from "../../storage/drbd/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding } from "../../storage/failover/volume-failover.ts";
 import type { Conflict } from "./kind.ts";
 
 export const copyConflict =

@@ -1,8 +1,8 @@
 /** The instances that an operation takes down, and waits for: the exclusive ones. A drain replaces the others before it stops them. */
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
-import { findCandidate, mismatch } from "../../workloads/scheduler/eligibility.ts";
-import { isExclusive, isReady } from "../../workloads/scheduler/instances.ts";
+import { findCandidate, mismatch } from "../../workloads/placement/eligibility.ts";
+import { isExclusive, isReady } from "../../workloads/placement/instances.ts";
 import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { instancesMax } from "./events.ts";
 

@@ -3,9 +3,9 @@ import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
-import { countReady, explainShortfall } from "../../workloads/scheduler/availability-budget.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
-import { minAvailableOf } from "../../workloads/scheduler/stopped-instances.ts";
+import { countReady, explainShortfall } from "../../scheduling/plan/availability-budget.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
+import { minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Conflict } from "./kind.ts";
 

@@ -5,7 +5,7 @@ import { isDrained } from "../../cluster/agent/transitions.ts";
 import { decideDrain } from "../../cluster/member/decide.ts";
 import { dutyWord } from "../../cluster/member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
+import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { missingAmong, readyInstancesOn } from "./instances.ts";
 import { beginning, done, failed, waiting, type Failed, type Step, type StepContext, type Verdict } from "./kind.ts";
 import { bootOf, drainReason, dutyOf, endDrain, findBlocker, isInContact, isMember } from "./node-state.ts";

@@ -7,7 +7,7 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { countsOf } from "./adapter.ts";
 import { CancelReboot, rebootRequest, RequestReboot } from "./commands.ts";
 import { noSuchReboot } from "./decide.ts";
-import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
+import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { availabilityConflict } from "../operation/service-order.ts";
 import { missingAmong } from "../operation/instances.ts";
 import { nodeReboots, nodeRebootStates, reboots, type NodeRebootRow, type RebootRow } from "./state.ts";

@@ -4,7 +4,7 @@
  */
 import type { World } from "../../kernel/world.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
-import { isTurnedDown, leavesBeforeSwitch } from "../../workloads/scheduler/overlap.ts";
+import { isTurnedDown, leavesBeforeSwitch } from "../../scheduling/plan/overlap.ts";
 import { beginning, done, waiting, type Step, type StepContext } from "../operation/kind.ts";
 import { findBlocker } from "../operation/node-state.ts";
 import type { RolloutFacts, RolloutOrder, System } from "./protocol.ts";

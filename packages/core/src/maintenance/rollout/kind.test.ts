@@ -5,7 +5,7 @@ import { powers } from "../../fencing/power/state.ts";
 import { PlacementReported } from "../../workloads/placement/events.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { DeclareWorkload } from "../../workloads/workload/commands.ts";
 import { ResumeOperation } from "../operation/commands.ts";

@@ -7,7 +7,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { defaultPolicy } from "../../workloads/tenant/policy.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { isFree } from "./claims.ts";

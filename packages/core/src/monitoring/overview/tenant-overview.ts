@@ -10,7 +10,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { maySeeOperation } from "../../maintenance/operation/state.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
-import { ownedSince } from "../../workloads/scheduler/tenant-visibility.ts";
+import { ownedSince } from "../../workloads/tenant/tenant-visibility.ts";
 import { showFiring } from "../alert/show.ts";
 import type { Verdict } from "../health/shapes.ts";
 import { countAlerts, reasonsOfAlerts } from "../health/verdict.ts";

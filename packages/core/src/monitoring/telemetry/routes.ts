@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Count, named, TrueOrFalse, wholeNumber } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { seriesPerQuestion } from "../../workloads/scheduler/usage-topic.ts";
+import { seriesPerQuestion } from "../../workloads/placement/usage-topic.ts";
 import { keptMeasureNames, type KeptMeasure } from "./measures.ts";
 
 export const Column = Schema.Array(Schema.NullOr(Schema.Number));

@@ -12,7 +12,7 @@ import type { AccessOpened } from "../../workloads/exec/events.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { WorkloadDeclared } from "../../workloads/workload/events.ts";

@@ -8,7 +8,7 @@ import { deploymentId, serviceOf, workloadName } from "../../delivery/release/re
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved } from "../../workloads/workload/events.ts";
 import { WorkloadStaged, WorkloadStarted, WorkloadStopped } from "../../workloads/workload/events.ts";

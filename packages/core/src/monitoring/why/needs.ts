@@ -6,7 +6,7 @@ import { shellWord } from "../../kernel/text/shell-quote.ts";
 import { activePlacementsOf, isKnownTo, isOwn, listRefusals } from "../../network/status/refusals.ts";
 import { formatPort, formatRemedy } from "../../network/status/wording.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { isReady } from "../../workloads/scheduler/instances.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
 import { SecretVersionSeen } from "../../workloads/secret-version/events.ts";
 import { SecretRemoved, SecretReverted, SecretSet } from "../../workloads/secret/events.ts";
 import { secrets } from "../../workloads/secret/state.ts";

@@ -14,7 +14,7 @@ import { NetworkNodeReported } from "../../network/node/events.ts";
 import { networkNodes, routerOf } from "../../network/node/state.ts";
 import { brokenPathsOf } from "../../network/status/status.ts";
 import { formatBrokenPath } from "../../network/status/wording.ts";
-import { explainHeldDrain } from "../../workloads/scheduler/held-drain.ts";
+import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { askOperator, because, change, fault, firstOf, isTenant, link, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";

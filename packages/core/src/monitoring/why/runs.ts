@@ -8,7 +8,7 @@
 import { PlacementReported } from "../../workloads/placement/events.ts";
 import type { PlacementReport } from "../../workloads/placement/report.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
-import type { Workload } from "../../workloads/scheduler/instances.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 import type { Inquiry } from "./chain.ts";
 import { eventsOfWorkload } from "./definitions.ts";
 import type { Logged } from "./history.ts";

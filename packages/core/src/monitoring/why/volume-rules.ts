@@ -9,7 +9,7 @@ import { usedBytesOf } from "../../storage/volume/usage.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { workloadsOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { because, change, fault, link, startOfStreak, type Inquiry, type Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";

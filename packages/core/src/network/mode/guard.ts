@@ -17,7 +17,7 @@ import { reject, type CommandType, type Rejection } from "../../kernel/command.t
 import { levelSupports } from "../../kernel/features.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
-import { instanceOf } from "../../workloads/migration/state.ts";
+import { instanceOf } from "../../migration/vm/state.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { needsPeerAddress } from "../../workloads/spec/peers.ts";
 import type { Template } from "../../workloads/spec/spec.ts";

@@ -4,7 +4,7 @@ import type { Command } from "../../kernel/command.ts";
 import { OperationBench, operationId as id } from "../../maintenance/operation/testing/operation-bench.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
 import { registry } from "../../registry.ts";
-import { whyNoTurn } from "../../workloads/scheduler/migratable.ts";
+import { whyNoTurn } from "../../scheduling/mobility/migratable.ts";
 import type { Bond, DrbdDevice, DrbdPeer } from "../facts/events.ts";
 import { NodeFactsReported } from "../facts/events.ts";
 import { adopted } from "../profile/testing/profiles.ts";

@@ -5,7 +5,7 @@ import { validateOrder } from "../../fencing/power/decide.ts";
 import type { Command } from "../../kernel/command.ts";
 import { targetRefusal } from "../../maintenance/operation/wave-plan.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sitePhase } from "../status/status.ts";
 import { factsConditions } from "./conditions.ts";
 import type { Facts } from "./events.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { MigrationBench, nodeNames } from "../../maintenance/migration/testing/migration-bench.ts";
+import { MigrationBench, nodeNames } from "../../migration/vm/testing/migration-bench.ts";
 import { newTarget } from "../../maintenance/operation/state.ts";
 import { request } from "../../storage/backup/review.ts";
 import { DrbdCopyAdopted, DrbdCopyMarked, DrbdCopyReported } from "../../storage/drbd/events.ts";

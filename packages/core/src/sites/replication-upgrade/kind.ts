@@ -19,7 +19,7 @@ import { isPresent } from "../../storage/drbd/review.ts";
 import { copiesOf, copyOn, isCurrent, linkTo, needsResync, peersOf, reportOf, whyDegraded } from "../../storage/drbd/state.ts";
 import { parentOf, restoreOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { auditGate } from "../audit-sink/state.ts";
 import { drbdOfNode, whyNotPeer, whyOverQuota } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";

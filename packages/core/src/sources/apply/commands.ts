@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, listOf } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/stakes/commands.ts";
+import { consentFields } from "../../storage/consent/commands.ts";
 import { DeclaredObject } from "../object/object.ts";
 import { OnDrift, OwnerName } from "../ownership/events.ts";
 

@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from "vitest";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { bidVersion } from "../../workloads/bid/protocol.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
-import { computeReservation } from "../../workloads/scheduler/ledger.ts";
+import { computeReservation } from "../../workloads/capacity/ledger.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ApplyBench, blueprintText, workloadText, type Options } from "../testing/apply-bench.ts";
 import type { Texts } from "../testing/files.ts";

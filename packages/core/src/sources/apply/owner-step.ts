@@ -8,7 +8,7 @@ import { DriftRecorded, OwnerRemoved, OwnerSet } from "../ownership/events.ts";
 import { ownedRefusal } from "../ownership/state.ts";
 import type { Attempt } from "./attempt.ts";
 import { ApplyObjects, type ApplyRequest } from "./commands.ts";
-import { asNamedNow } from "./renames.ts";
+import { asNamedNow } from "../object/renames.ts";
 
 /** For a plan without an owner. */
 export function attemptDrift(attempt: Attempt, world: World): void {

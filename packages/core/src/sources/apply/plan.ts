@@ -9,37 +9,35 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
-import { findStakes, touchedBy } from "../../delivery/stakes/find.ts";
+import { findStakes, touchedBy } from "../data-guard/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
-import { entryBytesMax, type DomainEvent, type Identity } from "../../kernel/event.ts";
+import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import type { Registry } from "../../kernel/registry.ts";
-import { qualified, sees, tenantOf } from "../../kernel/tenancy.ts";
+import { qualified, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
-import { readFleetSpec } from "../../metal/fleet-file/kinds.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
-import { hasStakes } from "../../storage/stakes/shapes.ts";
+import { hasStakes } from "../../storage/consent/shapes.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
 import { SecretSet } from "../../workloads/secret/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { applicationKind, renamedAwayServices, undeclaredServices } from "../object/application.ts";
 import type { ObjectKind } from "../object/kind.ts";
-import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
-import { idOf, objectText, parseId, type DeclaredObject, type Named } from "../object/object.ts";
+import { inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
+import { idOf, objectText, type DeclaredObject, type Named } from "../object/object.ts";
 import { findOwnership } from "../ownership/decide.ts";
-import { ownerships } from "../ownership/state.ts";
 import { Attempt } from "./attempt.ts";
 import type { ApplyRequest } from "./commands.ts";
 import { attemptFleet } from "./fleet-step.ts";
 import { withProvidersFirst } from "./order.ts";
 import { attemptDrift, attemptOwning } from "./owner-step.ts";
 import { withChangedSpecs, type Plan } from "./shapes.ts";
-import { asNamedNow, renamedTwiceRefusal } from "./renames.ts";
+import { asNamedNow, renamedTwiceRefusal } from "../object/renames.ts";
+import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.ts";
 
 export interface PlanRequest extends ApplyRequest {
   readonly rollOut?: boolean;
@@ -109,8 +107,6 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   return { plan, events, after: attempt.draft };
 }
 
-const isOfFleet = ({ kind }: Named): boolean => fleetKindOf(kind) !== undefined;
-
 function validateRequest(world: World, { objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
   if (!supports(world, "applyAllKinds")) return refuseFeature("applyAllKinds");
   const unknown = objects.find(({ kind }) => kindNamed(kind) === undefined);
@@ -153,37 +149,6 @@ function admit(attempt: Attempt, object: DeclaredObject): boolean {
     (isGone ? reject("stale", `there is no ${objectText(object)}`, "plan again") : null);
   if (refusal !== null) attempt.fault(object, refusal);
   return refusal === null;
-}
-
-/** What `prune` applies to, in the order of the kinds. */
-function findUnlisted(
-  world: World,
-  { objects }: ApplyRequest,
-  owner: string | undefined,
-  { actor }: Pick<DecideContext, "actor">,
-): readonly Named[] {
-  const listed = new Set(objects.flatMap((object) => [object, asNamedNow(world, actor, object)]).map(idOf));
-  const owned = world.by(ownerships, "owner", owner ?? "").flatMap(({ id, row }) => (sees(actor, row.tenant) ? parseId(id) : []));
-  const ofFleet = () => (tenantOf(actor) === undefined && objects.every(isOfFleet) ? fromFleetSpec(readFleetSpec(world)) : []);
-  const all: readonly Named[] = owner === undefined ? ofFleet() : owned;
-  return all.filter((object) => !listed.has(idOf(object))).toSorted(inPlanOrder);
-}
-
-/** The workloads and services that these files no longer declare, and that run on without `prune`. */
-export function listUndeclared(world: World, request: ApplyRequest, actor: Identity): readonly string[] {
-  const isApplication = ({ kind }: Named): boolean => kind === applicationKind.kind;
-  const blueprints = request.objects.filter((object) => isApplication(object) && object.spec !== undefined);
-  // A renamed application may have another owner, or none, and is then not pruned.
-  const renamedAway = blueprints.flatMap(({ name, spec }) => renamedAwayServices(world, actor, name, spec));
-  if (request.prune === true) return renamedAway;
-  const unlisted =
-    request.owner === undefined ? [] : findUnlisted(world, request, qualified(request.owner, tenantOf(actor)), { actor });
-  return [
-    ...renamedAway,
-    ...blueprints.flatMap(({ name, spec }) => undeclaredServices(world, actor, name, spec)),
-    ...unlisted.filter(isApplication).flatMap(({ name }) => undeclaredServices(world, actor, name)),
-    ...unlisted.filter(({ kind }) => kind === workloads.name).map(({ name }) => name),
-  ];
 }
 
 /** False if the object is gone, or is now another tenant's of the same name. Then only the row of its ownership is removed. */

@@ -1,6 +1,6 @@
 /** These tests fail when a new command, controller or event can end a volume without passing the guard. */
 import { describe, expect, it } from "vitest";
-import { findStakesOfEvents } from "../../delivery/stakes/find.ts";
+import { findStakesOfEvents } from "./find.ts";
 import type { CommandType } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { objectRegistry, registry } from "../../registry.ts";

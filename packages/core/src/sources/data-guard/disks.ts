@@ -14,8 +14,8 @@ import { supports } from "../../cluster/cluster/state.ts";
 import { NodeShutdownStarted } from "../../cluster/member/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { joinStakes, withDiskKept, type Stakes } from "../../storage/stakes/shapes.ts";
-import { findStakesOfDisk } from "../../storage/stakes/volume.ts";
+import { joinStakes, withDiskKept, type Stakes } from "../../storage/consent/shapes.ts";
+import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
 
 /** Adds what is on those disks. Below feature level 7 a consent may not arrive, because it can pass a member that lacks the field. */

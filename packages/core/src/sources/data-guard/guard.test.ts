@@ -7,7 +7,7 @@ import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import type { Command } from "../../kernel/command.ts";
 import { objectRegistry } from "../../registry.ts";
-import { formatStakes } from "../../storage/stakes/text.ts";
+import { formatStakes } from "../../storage/consent/text.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { VolumeDeleted } from "../../storage/volume/events.ts";
 import { volumeBackup } from "../../storage/volume/restore.ts";
@@ -19,7 +19,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { objectsIn } from "../testing/files.ts";
 import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-bench.ts";
-import { previewStakes } from "./preview.ts";
+import { previewStakes } from "../apply/preview-stakes.ts";
 
 const confirmed = { confirmVolumes: ["db.0.data"] };
 const leftUnused = "data is at stake: volume db.0.data is left unused, with its data (1 GiB on a1, no backup)";

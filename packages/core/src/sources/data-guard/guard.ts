@@ -7,15 +7,15 @@
  */
 import { withRestored } from "../../cluster/restoration/expand.ts";
 import { isExpiredOwner } from "../../delivery/copies/expiry.ts";
-import { findStakesOfEvents } from "../../delivery/stakes/find.ts";
+import { findStakesOfEvents } from "./find.ts";
 import { reject, type Command, type CommandType, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
-import type { Consent } from "../../storage/stakes/commands.ts";
-import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
-import { consentRefusal, formatVolumeAtStake } from "../../storage/stakes/text.ts";
+import type { Consent } from "../../storage/consent/commands.ts";
+import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/consent/shapes.ts";
+import { consentRefusal, formatVolumeAtStake } from "../../storage/consent/text.ts";
 import { VolumeDeleted, VolumeDeletionOrdered, VolumeKeptFor, VolumeReleased } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";

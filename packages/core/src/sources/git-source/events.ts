@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, hex, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
-import { confirmedVolumesMax } from "../../storage/stakes/commands.ts";
+import { confirmedVolumesMax } from "../../storage/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { SourceSpec } from "./spec.ts";
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
-import { consentTo, type Consent } from "../../storage/stakes/commands.ts";
+import { consentTo, type Consent } from "../../storage/consent/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import type { Texts } from "../testing/files.ts";

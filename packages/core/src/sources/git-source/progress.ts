@@ -17,7 +17,7 @@ import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { showLastLines, type LastLinesShown } from "../../workloads/placement/failure.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { summariseWorkload } from "../../workloads/scheduler/show.ts";
+import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import { owningTenant } from "../../workloads/secret/names.ts";
 import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
 import { secrets } from "../../workloads/secret/state.ts";

@@ -1,6 +1,6 @@
 /** The volumes among the reasons of a commit that waits. A reason is a line of text, also in the log, so their number and length are limited. */
-import type { VolumeAtStake } from "../../storage/stakes/shapes.ts";
-import { formatVolumeAtStake } from "../../storage/stakes/text.ts";
+import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import { formatVolumeAtStake } from "../../storage/consent/text.ts";
 
 interface Wait {
   readonly reasons: readonly string[];

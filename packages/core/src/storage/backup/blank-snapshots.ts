@@ -1,7 +1,7 @@
 /** A standalone volume that nothing has used yet has no data on any node. Its snapshots are blank, and only lines of its catalog. */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { userOfVolume } from "../failover/volume-failover.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
 import type { JobTask, Snapshot } from "../job/shapes.ts";

@@ -2,9 +2,9 @@
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
-import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
-import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { sumAccount } from "../../workloads/capacity/ledger.ts";
+import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { VolumeJobRequested, type Terms } from "../job/events.ts";

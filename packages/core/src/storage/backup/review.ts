@@ -22,9 +22,10 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { snapshotPolicyOf } from "../../sites/profile/state.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
-import { isResponding, usersOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
+import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { readerRefusal } from "../claim/volume-claims.ts";
 import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
@@ -38,8 +39,9 @@ import {
   replacedBy,
   usesRepository,
   volumeJobs,
+  type VolumeJob,
+  type VolumeJobRow,
 } from "../job/state.ts";
-import type { VolumeJob, VolumeJobRow } from "../job/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import type { BackupPolicy } from "../../workloads/spec/backup.ts";
@@ -62,7 +64,7 @@ import {
   vmRestoreEndEvents,
 } from "./vm-backups.ts";
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
-import { namingEvents, takesSnapshot, whyNoSnapshot } from "../../workloads/scheduler/application-volumes.ts";
+import { namingEvents, takesSnapshot, whyNoSnapshot } from "../claim/application-volumes.ts";
 import { advanceSet } from "./sets/advance.ts";
 import { findSetAgentFault, requestBackups, setIdOf } from "./sets/jobs.ts";
 import { planDueBackup, type DueBackup } from "./sets/schedule.ts";

@@ -12,7 +12,7 @@ import { CatalogShown, JobShown } from "./shapes.ts";
 import { showCatalog, showJob } from "./show.ts";
 import { catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
-import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
+import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;

@@ -1,6 +1,6 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding } from "../failover/volume-failover.ts";
 import { isOpen, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { explainMisdated } from "./dates.ts";

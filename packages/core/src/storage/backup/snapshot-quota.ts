@@ -1,8 +1,8 @@
 /** A snapshot may come to hold as much as its volume, so it counts with that size against its tenant's disk quota. */
 import { noReservation } from "../../workloads/bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
-import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
+import { sumAccount } from "../../workloads/capacity/ledger.ts";
+import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { parentOf, volumeJobs, volumesOfJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { resolveBackupPolicy, listSnapshots } from "./target.ts";

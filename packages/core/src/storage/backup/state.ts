@@ -1,7 +1,7 @@
 /** A volume's catalog: the backups and snapshots that the cluster knows of, and the next due times. Its id is the volume's. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { backupsListedMax } from "../job/limits.ts";
 import type { Backup, Snapshot } from "../job/shapes.ts";
 import { volumes } from "../volume/state.ts";

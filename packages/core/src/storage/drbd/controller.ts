@@ -4,7 +4,7 @@ import { generations } from "../../cluster/generation/state.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import { changedIds, type Controller, type Wakeup } from "../../kernel/controller.ts";
 import type { World } from "../../kernel/world.ts";
-import { migrations } from "../../workloads/migration/state.ts";
+import { migrations } from "../../migration/vm/state.ts";
 import { placements, workloadOf } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { parentOf, volumeJobs } from "../job/state.ts";

@@ -1,7 +1,7 @@
 /** What keeps a volume's last good copy. The simulator has neither failing disks nor reboots in turn. */
 import { describe, expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
-import { MigrationBench, nodeNames, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
+import { MigrationBench, nodeNames, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
 import { VolumeBound, VolumeUsed } from "../volume/events.ts";

@@ -14,10 +14,10 @@ import { nothing, reject, type Decision, type Rejection } from "../../kernel/com
 import { isNewer, type Stamp } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing } from "../../maintenance/operation/state.ts";
-import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
-import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
-import { isResponding, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { findRival } from "../../workloads/scheduler/volume-rival.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
+import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
+import { isResponding, userOfVolume } from "../failover/volume-failover.ts";
+import { findRival } from "../failover/volume-rival.ts";
 import { volumes, type Volume } from "../volume/state.ts";
 import { RemoveVolumeCopy, ResyncVolumeCopy, ReviewDrbd } from "./commands.ts";
 import { DrbdCopyMarked, DrbdCopyRemoved, DrbdCopyReported, DrbdHandoverAbandoned, DrbdHandoverOrdered } from "./events.ts";

@@ -1,6 +1,6 @@
 /** What the drain of a node waits for besides its instances. A drained node may be switched off, and its volumes should outlast that. */
 import type { World } from "../../kernel/world.ts";
-import { findCopyBehind } from "../../workloads/scheduler/volume-failover.ts";
+import { findCopyBehind } from "../failover/volume-failover.ts";
 import { volumes } from "../volume/state.ts";
 import { findSuccessor } from "./review.ts";
 

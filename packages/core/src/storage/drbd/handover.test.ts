@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
-import { MigrationBench, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
+import { MigrationBench, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
-import { localVolume } from "../../workloads/migration/testing/machine.ts";
+import { localVolume } from "../../migration/vm/testing/machine.ts";
 import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { volumes } from "../volume/state.ts";

@@ -32,12 +32,12 @@ import { currentGeneration, isSettled } from "../../cluster/generation/state.ts"
 import { isProven } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { isOpen, migrations } from "../../workloads/migration/state.ts";
+import { isOpen, migrations } from "../../migration/vm/state.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
-import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
-import { isResponding, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { findRival } from "../../workloads/scheduler/volume-rival.ts";
+import { findCandidate, ineligibility } from "../../workloads/placement/eligibility.ts";
+import { isResponding, userOfVolume } from "../failover/volume-failover.ts";
+import { findRival } from "../failover/volume-rival.ts";
 import { slotOf } from "../../workloads/spec/storage.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { volumeJobs } from "../job/state.ts";

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { consistency, named, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { noWorkload, visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { JobShown } from "../backup/shapes.ts";
 import { showCatalog, showLastDrill } from "../backup/show.ts";
 import { catalogOf } from "../backup/state.ts";

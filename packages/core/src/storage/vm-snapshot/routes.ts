@@ -3,7 +3,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { consistency, Count, named, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
-import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { noWorkload, visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { explainUnusable, templateOfSnapshot } from "../backup/vm-jobs.ts";
 import { VmCapture } from "../job/shapes.ts";

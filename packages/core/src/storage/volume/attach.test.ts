@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
-import { nodeNames, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
+import { nodeNames, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { planWorkload } from "../../workloads/scheduler/plan.ts";
-import { showWorkload } from "../../workloads/scheduler/show.ts";
+import { sumAccount } from "../../workloads/capacity/ledger.ts";
+import { planWorkload } from "../../scheduling/plan/plan.ts";
+import { showWorkload } from "../../scheduling/workload/show.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
 import { workloads } from "../../workloads/workload/state.ts";

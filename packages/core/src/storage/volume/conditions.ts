@@ -2,8 +2,8 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { promotionRefusal } from "../../workloads/scheduler/volume-failover.ts";
-import { choiceCommand, findRival, rivalText } from "../../workloads/scheduler/volume-rival.ts";
+import { promotionRefusal } from "../failover/volume-failover.ts";
+import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
 import { volumes, type VolumeRow } from "./state.ts";
 
 const volumesAt = (world: World, node: string): readonly string[] => [

@@ -21,7 +21,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { instanceOf } from "../../workloads/migration/state.ts";
+import { instanceOf } from "../../migration/vm/state.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
@@ -31,28 +31,22 @@ import * as events from "./events.ts";
 import { unbound, viewersOf, volumes, type Volume } from "./state.ts";
 import { roomFor } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
-import { diskSetOf, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
-import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { findHeldSize } from "../../workloads/scheduler/volume-growth.ts";
-import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
-import {
-  estimateLossMs,
-  isResponding,
-  promotionRefusal,
-  userOfVolume,
-  usersOfVolume,
-} from "../../workloads/scheduler/volume-failover.ts";
-import { findRival } from "../../workloads/scheduler/volume-rival.ts";
-import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
+import { diskSetOf, replicaNodeOf } from "../failover/disk-set.ts";
+import { sumAccount } from "../../workloads/capacity/ledger.ts";
+import { findHeldSize } from "../../workloads/capacity/volume-growth.ts";
+import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
+import { estimateLossMs, isResponding, promotionRefusal, userOfVolume, usersOfVolume } from "../failover/volume-failover.ts";
+import { findRival } from "../failover/volume-rival.ts";
+import { readerRefusal } from "../claim/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
-import { allCopyHolders } from "../migration/state.ts";
-import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
+import { allCopyHolders } from "../../migration/volume/state.ts";
+import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
 import { DrbdCopyRemoved } from "../drbd/events.ts";
 import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
-import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
-import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { findMismatch } from "../claim/volume-group.ts";
+import { groupOfVolume } from "../claim/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
 

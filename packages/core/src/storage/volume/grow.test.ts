@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { placements } from "../../workloads/placement/state.ts";
-import { sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
 import { AttachmentBench } from "./testing/attachment-bench.ts";
 

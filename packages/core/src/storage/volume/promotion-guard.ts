@@ -8,7 +8,7 @@ import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type CommandType } from "../../kernel/command.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
-import type { Consent } from "../stakes/commands.ts";
+import type { Consent } from "../consent/commands.ts";
 import { volumesInDoubt } from "./in-doubt.ts";
 import { showVolume } from "./show.ts";
 import { volumes } from "./state.ts";

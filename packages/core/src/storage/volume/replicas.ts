@@ -7,21 +7,15 @@ import type { World } from "../../kernel/world.ts";
 import { entryFor, slotOf } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
-import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
-import { diskSetOf, isLeftBehind, replicaNodeOf } from "../../workloads/scheduler/disk-set.ts";
-import { asRunning, isReady } from "../../workloads/scheduler/instances.ts";
-import {
-  estimateLossMs,
-  isResponding,
-  placementsOf,
-  promotionRefusal,
-  workloadOfVolume,
-  workloadsOfVolume,
-} from "../../workloads/scheduler/volume-failover.ts";
+import { findCandidate, ineligibility, mismatch } from "../../workloads/placement/eligibility.ts";
+import { diskSetOf, isLeftBehind, replicaNodeOf } from "../failover/disk-set.ts";
+import { asRunning, isReady } from "../../workloads/placement/instances.ts";
+import { estimateLossMs, isResponding, placementsOf, promotionRefusal } from "../failover/volume-failover.ts";
+import { workloadOfVolume, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
 import { type Volume } from "./state.ts";
-import { findMismatch, hasReleaseOnTrial } from "../../workloads/scheduler/volume-group.ts";
-import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { findMismatch, hasReleaseOnTrial } from "../claim/volume-group.ts";
+import { groupOfVolume } from "../claim/application-volumes.ts";
 
 /** A lost replica is replaced when a copy is overdue by so much. */
 const overdueMs = 600_000;

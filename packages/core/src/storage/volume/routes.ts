@@ -7,7 +7,7 @@ import * as commands from "./commands.ts";
 import { volumes } from "./state.ts";
 import { VolumeShown } from "./shapes.ts";
 import { showVolume } from "./show.ts";
-import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
+import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { RemoveVolumeCopy, ResyncVolumeCopy } from "../drbd/commands.ts";
 
 const write = { method: "POST", roles: ["operator"], success: Written } as const;

@@ -1,7 +1,7 @@
 /** A volume as the API shows it. */
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { volumeFields } from "../../workloads/scheduler/shapes.ts";
+import { volumeFields } from "../../workloads/workload/shapes.ts";
 import { copyStates, linkStates } from "../drbd/order.ts";
 
 const Text = Schema.String;

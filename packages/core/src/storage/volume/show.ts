@@ -1,15 +1,10 @@
 import type { World } from "../../kernel/world.ts";
 import { unbound, type Volume } from "./state.ts";
-import {
-  estimateLossMs,
-  isResponding,
-  promotionRefusal,
-  usersOfVolume,
-  workloadOfVolume,
-} from "../../workloads/scheduler/volume-failover.ts";
-import { findRival } from "../../workloads/scheduler/volume-rival.ts";
-import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
-import { instanceOf } from "../../workloads/migration/state.ts";
+import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from "../failover/volume-failover.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { findRival } from "../failover/volume-rival.ts";
+import { readersOf } from "../claim/volume-claims.ts";
+import { instanceOf } from "../../migration/vm/state.ts";
 import { answerTo } from "../../workloads/placement/disks.ts";
 import { serialOf } from "../../workloads/placement/machine-record.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -19,7 +14,7 @@ import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
 import { usedBytesOf } from "./usage.ts";
-import { keptUntil, spareRole, volumeMigrations } from "../migration/state.ts";
+import { keptUntil, spareRole, volumeMigrations } from "../../migration/volume/state.ts";
 import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 

@@ -7,8 +7,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { fullnessOf } from "./fullness.ts";
 import { volumes, type Volume, type VolumeRow } from "./state.ts";
-import { workloadsOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
+import { workloadsOfVolume, volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
-import { imageUploaded, localVolume } from "../migration/testing/machine.ts";
+import { MigrationBench } from "../../migration/vm/testing/migration-bench.ts";
+import { imageUploaded, localVolume } from "../../migration/vm/testing/machine.ts";
 import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 import { DeleteArtifact } from "./commands.ts";

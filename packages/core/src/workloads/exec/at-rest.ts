@@ -4,7 +4,7 @@ import { memberAccessRefusal } from "../../identity/admin/openings.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { visibleWorkload, noWorkload, noVolume } from "../scheduler/tenant-visibility.ts";
+import { visibleWorkload, noWorkload, noVolume } from "../tenant/tenant-visibility.ts";
 import { isolationRefusal } from "../tenant/policy.ts";
 import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
@@ -13,7 +13,7 @@ import { liveUsersOf } from "../placement/volume-users.ts";
 import type { Template } from "../spec/spec.ts";
 import { volumeIdOf } from "../spec/storage.ts";
 import type { CopyRequest, VolumeAccess } from "./routes.ts";
-import { openMoveOf } from "../../storage/migration/state.ts";
+import { openMoveOf } from "../../migration/volume/state.ts";
 
 export interface AtRest {
   readonly node: string;

@@ -4,7 +4,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
-import { workloadOfVolume } from "../scheduler/volume-failover.ts";
+import { workloadOfVolume } from "../placement/volume-users.ts";
 import { isolationRefusal } from "../tenant/policy.ts";
 import { workloads } from "../workload/state.ts";
 import type { BackupRequest } from "./routes.ts";

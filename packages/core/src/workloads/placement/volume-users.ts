@@ -5,9 +5,9 @@
 import { services } from "../../delivery/application/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
-import { placements, type Placement } from "./state.ts";
+import { placements, type Placement, workloadOf } from "./state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { entryFor, isReader, volumeIdOf } from "../spec/storage.ts";
+import { entryFor, isReader, volumeIdOf, applicationSlot, isStandalone, slotOf } from "../spec/storage.ts";
 import { templateAt, workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { fullNameOfVolume } from "../names/application-volumes.ts";
@@ -100,3 +100,14 @@ export function leadOf(world: World, id: string): Workload | undefined {
   });
   return ranked.toSorted((a, b) => b.rank - a.rank || (a.workload.id < b.workload.id ? -1 : 1))[0]?.workload;
 }
+
+/** The workload that the volume belongs to: see `writerOf`. Of an application's volume it is the lead, or "" if nothing mounts it. */
+export function workloadOfVolume(world: World, id: string): string {
+  if (isApplicationVolume(world, id)) return leadOf(world, id)?.id ?? "";
+  if (slotOf(id) === applicationSlot) return "";
+  return world.get(volumes, id)?.row.workload ?? (isStandalone(id) ? "" : workloadOf(id));
+}
+
+/** The workloads that a change of the volume concerns. */
+export const workloadsOfVolume = (world: World, id: string): readonly string[] =>
+  isApplicationVolume(world, id) ? mountingWorkloads(world, id).map((each) => each.id) : [workloadOfVolume(world, id)];

@@ -11,8 +11,8 @@ import { RemovePool, SetPool } from "./commands.ts";
 import { Pool } from "./events.ts";
 import { poolAmong, pools, poolRules, selectingPools } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { sumUsage } from "../scheduler/ledger.ts";
-import { Usage } from "../scheduler/shapes.ts";
+import { sumUsage } from "../capacity/ledger.ts";
+import { Usage } from "../capacity/shapes.ts";
 
 const Text = Schema.String;
 

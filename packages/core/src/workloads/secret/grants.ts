@@ -2,7 +2,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { parseSecretReference } from "../../config/references.ts";
 import type { World } from "../../kernel/world.ts";
-import { incomingAt } from "../migration/state.ts";
+import { incomingAt } from "../../migration/vm/state.ts";
 import { templateOf } from "../placement/decide.ts";
 import { placements } from "../placement/state.ts";
 import { secretPathsOf } from "../spec/secrets.ts";

@@ -14,8 +14,8 @@ import { defaultRequestsPerSecond } from "./quotas.ts";
 import { artifactQuotaOf, sumArtifactBytes } from "../artifact/quota.ts";
 import { noTenant, tenants } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { sumUsage } from "../scheduler/ledger.ts";
-import { Usage } from "../scheduler/shapes.ts";
+import { sumUsage } from "../capacity/ledger.ts";
+import { Usage } from "../capacity/shapes.ts";
 
 const TenantShown = named(
   "Tenant",

@@ -1,6 +1,6 @@
 /** What the terminal, the files and the screen of a workload share: the heading, the choice of the instance, and the links to them. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { adjust, href } from "../../data/navigation.ts";

@@ -1,6 +1,6 @@
 /** The frame of a terminal or a screen: it loads the library, connects, says how the connection is, and lets the keyboard out again. */
 import type { AccessRequest, ConsoleRequest } from "@aether/core/internal/workloads/exec/routes";
-import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { problemOf } from "../../data/api.ts";

@@ -1,7 +1,7 @@
 /** An application's jobs, each with the runs that its nodes still have. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { JobShown } from "@aether/core/internal/delivery/application/shapes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { href } from "../../data/navigation.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";

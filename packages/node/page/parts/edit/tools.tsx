@@ -1,6 +1,6 @@
 /** The buttons that change workloads and applications, for the slots of their views. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useState } from "preact/hooks";
 import { call, failure, request } from "../../data/api.ts";
 import { goTo, href } from "../../data/navigation.ts";

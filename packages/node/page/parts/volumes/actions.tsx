@@ -1,7 +1,7 @@
 /** What a person can do to a whole volume. */
-import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
+import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";

@@ -2,7 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import { useMemo } from "preact/hooks";
 import { useRead, useWorld } from "../../data/use-read.ts";

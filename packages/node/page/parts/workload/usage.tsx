@@ -1,8 +1,8 @@
 /** The CPU and memory of a workload's instances over time. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { InstanceSeries } from "@aether/core/internal/monitoring/telemetry/routes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import type * as topic from "@aether/core/internal/workloads/scheduler/usage-topic";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import type * as topic from "@aether/core/internal/workloads/placement/usage-topic";
 import { useRead } from "../../data/use-read.ts";
 import { withQuery } from "../../text/place.ts";
 import { numberText } from "../../text/words.ts";

@@ -6,7 +6,7 @@ import {
   usageTopic,
   usageTotalsTopic,
   type UsageSeriesQuestion,
-} from "@aether/core/internal/workloads/scheduler/usage-topic";
+} from "@aether/core/internal/workloads/placement/usage-topic";
 import type { AgentModule } from "../module-contract.ts";
 
 export const workloadsModule: AgentModule = ({ work, streams, dialStream }) => ({

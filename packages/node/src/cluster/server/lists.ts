@@ -5,7 +5,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RouteList } from "@aether/core/internal/kernel/route";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { tableName, byName, type Stored, type World } from "@aether/core/internal/kernel/world";
-import { ownedSince, ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { ownedSince, ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { hasEvidence, mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
 import { Kind } from "@aether/raft/internal/types";
 import { decodeEntry } from "@aether/store/internal/events/entry-codec";

@@ -4,7 +4,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
-import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
 import type { OperationDeps } from "../gateway/operations.ts";
 import { feedsMax, followEvents, parseFeedQuery, sendEvents, type FeedQuery } from "../../base/http/events-feed.ts";

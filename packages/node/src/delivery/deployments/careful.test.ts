@@ -7,7 +7,7 @@ import { templateOf } from "@aether/core/internal/workloads/placement/decide";
 import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { explainHeldDrain } from "@aether/core/internal/workloads/scheduler/held-drain";
+import { explainHeldDrain } from "@aether/core/internal/scheduling/plan/held-drain";
 import { describe, expect, it } from "vitest";
 import { Site } from "./testing/site.ts";
 

@@ -1,7 +1,7 @@
 /** Host access and limits, with the real rules and controllers. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { hostGrants } from "@aether/core/internal/workloads/host-grant/state";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Site } from "./testing/site.ts";
 

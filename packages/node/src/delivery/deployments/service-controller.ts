@@ -19,7 +19,7 @@ import { successors } from "@aether/core/internal/workloads/successor/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { replacesData, volumeJobs } from "@aether/core/internal/storage/job/state";
-import { workloadsOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { workloadsOfVolume } from "@aether/core/internal/workloads/placement/volume-users";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
 export const serviceController: NodeController = {

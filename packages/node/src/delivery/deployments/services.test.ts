@@ -7,8 +7,8 @@ import { restoreDeployments, serviceBackup } from "@aether/core/internal/deliver
 import { services } from "@aether/core/internal/delivery/application/state";
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
-import { serviceHint } from "@aether/core/internal/workloads/scheduler/owned";
-import { instancesToMeasure } from "@aether/core/internal/workloads/scheduler/usage";
+import { serviceHint } from "@aether/core/internal/workloads/workload/owned";
+import { instancesToMeasure } from "@aether/core/internal/scheduling/workload/usage";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { byName } from "@aether/core/internal/kernel/world";

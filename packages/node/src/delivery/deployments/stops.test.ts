@@ -8,7 +8,7 @@ import { byName } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
-import { workloadConditions } from "@aether/core/internal/workloads/workload/conditions";
+import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { serviceText, servingSite, Site } from "./testing/site.ts";

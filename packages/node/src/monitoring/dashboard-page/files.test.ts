@@ -38,7 +38,7 @@ it("the page takes no code from other packages than the paths of the API, and th
   const allowed = [
     /^packages\/node\/page\//,
     /^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/(route|grammar)|workloads\/((artifact|secret)\/names|spec\/archives))\.ts$/,
-    /^packages\/core\/src\/(storage\/stakes\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
+    /^packages\/core\/src\/(storage\/consent\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
     /node_modules\/(preact|uplot|@xterm|@novnc|smol-toml|ignore|@noble\/hashes)\//,
     /core\/src\/(workloads\/(names\/words|spec\/(limits|packed-headers))|network\/status\/wording|storage\/migration\/users-text)\.ts$/,
     /kernel\/(programs\/fill-script|text\/shell-quote)\.ts$|^programs:packages\/node\/page\//,

@@ -6,7 +6,7 @@ import { isCount, isRecord } from "@aether/core/internal/kernel/json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { serviceLabelsOf, type ServiceLabels } from "@aether/core/internal/monitoring/metrics-targets/labels";
 import { isServing, placements, type Placement } from "@aether/core/internal/workloads/placement/state";
-import { usageTotalsTopic, type UsageTotals } from "@aether/core/internal/workloads/scheduler/usage-topic";
+import { usageTotalsTopic, type UsageTotals } from "@aether/core/internal/workloads/placement/usage-topic";
 import { wantsInstances, workloads } from "@aether/core/internal/workloads/workload/state";
 import { isRemoved } from "@aether/core/internal/workloads/workload/transitions";
 import { readTurns } from "@aether/store/internal/turns";

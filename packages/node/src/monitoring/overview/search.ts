@@ -2,7 +2,7 @@
 import { isCovered } from "@aether/core/internal/monitoring/alert/state";
 import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
 import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";

@@ -8,12 +8,12 @@ import type { World } from "@aether/core/internal/kernel/world";
 import type { SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
 import { Column, telemetryRoutes, type NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { noWorkload, visibleWorkload } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { noWorkload, visibleWorkload } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import {
   seriesPerQuestion,
   usageSeriesTopic,
   type UsageSeriesQuestion,
-} from "@aether/core/internal/workloads/scheduler/usage-topic";
+} from "@aether/core/internal/workloads/placement/usage-topic";
 import { readTurns } from "@aether/store/internal/turns";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";

@@ -7,7 +7,7 @@ import { generations, isSettled } from "@aether/core/internal/cluster/generation
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { migrations } from "@aether/core/internal/workloads/migration/state";
+import { migrations } from "@aether/core/internal/migration/vm/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { siteProfiles } from "@aether/core/internal/sites/profile/state";
 import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";

@@ -5,7 +5,7 @@ import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import type { BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { firmwareVolumes } from "@aether/core/internal/workloads/spec/firmware";

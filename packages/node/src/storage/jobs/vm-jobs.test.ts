@@ -10,7 +10,7 @@ import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { findUsers } from "@aether/core/internal/workloads/artifact/state";
-import { imageUploaded, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { imageUploaded, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";

@@ -3,7 +3,7 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { volumeBackup } from "@aether/core/internal/storage/volume/restore";

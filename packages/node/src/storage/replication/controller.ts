@@ -11,14 +11,10 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import {
-  isResponding,
-  estimateLossMs,
-  userOfVolume,
-  workloadOfVolume,
-} from "@aether/core/internal/workloads/scheduler/volume-failover";
-import { diskSetOf } from "@aether/core/internal/workloads/scheduler/disk-set";
-import { findRival } from "@aether/core/internal/workloads/scheduler/volume-rival";
+import { isResponding, estimateLossMs, userOfVolume } from "@aether/core/internal/storage/failover/volume-failover";
+import { workloadOfVolume, volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
+import { diskSetOf } from "@aether/core/internal/storage/failover/disk-set";
+import { findRival } from "@aether/core/internal/storage/failover/volume-rival";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
 import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
@@ -33,9 +29,8 @@ import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import type { Copied, CopyRequest } from "./relay.ts";
-import { volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
-import { needsOfGroup } from "@aether/core/internal/workloads/scheduler/volume-group";
-import { groupOfVolume } from "@aether/core/internal/workloads/scheduler/application-volumes";
+import { needsOfGroup } from "@aether/core/internal/storage/claim/volume-group";
+import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
 
 export interface ReplicationPorts extends AuctionPorts {
   readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;

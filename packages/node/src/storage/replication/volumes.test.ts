@@ -4,7 +4,7 @@ import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
 import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";

@@ -12,7 +12,7 @@ import { isBackedUpOn } from "@aether/core/internal/storage/backup/vm-backups";
 import { mayReadSystem } from "@aether/core/internal/maintenance/rollout/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { mayReadBundle } from "@aether/core/internal/maintenance/agent-upgrade/kind";
-import { incomingAt } from "@aether/core/internal/workloads/migration/state";
+import { incomingAt } from "@aether/core/internal/migration/vm/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { successors } from "@aether/core/internal/workloads/successor/state";

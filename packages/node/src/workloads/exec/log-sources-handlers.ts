@@ -1,6 +1,6 @@
 /** Handles the route that says which nodes have logs of a name. Rows know only the newest placements, so the other agents are asked. */
 import { logSourcesTopic } from "@aether/core/internal/workloads/logs/search";
-import { workloadRoutes } from "@aether/core/internal/workloads/workload/routes";
+import { workloadRoutes } from "@aether/core/internal/scheduling/workload/routes";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../../cluster/server/declared-handlers.ts";

@@ -2,7 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { migrationPeer } from "@aether/core/internal/workloads/migration/state";
+import { migrationPeer } from "@aether/core/internal/migration/vm/state";
 import { recordLimits } from "@aether/core/internal/workloads/placement/machine-record";
 import type { WebSocket } from "ws";
 import {
@@ -15,7 +15,7 @@ import {
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { splice } from "../exec/splice.ts";
-import { volumeMigrationPeer } from "@aether/core/internal/storage/migration/state";
+import { volumeMigrationPeer } from "@aether/core/internal/migration/volume/state";
 
 export interface RelayParts {
   /** An agent dials the member that sent it its view, so these rows are new enough. */

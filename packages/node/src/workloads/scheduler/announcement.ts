@@ -16,9 +16,9 @@ import {
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
-import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
-import { reservationIn } from "@aether/core/internal/workloads/scheduler/ledger";
-import { ownRoomOf, type PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
+import type { Workload } from "@aether/core/internal/workloads/placement/instances";
+import { reservationIn } from "@aether/core/internal/workloads/capacity/ledger";
+import { ownRoomOf, type PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";

@@ -1,7 +1,7 @@
 import { bidOrder } from "@aether/core/internal/workloads/auction/rank";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { registry } from "@aether/core/internal/registry";
-import { batchBytesMax } from "@aether/core/internal/workloads/scheduler/batch";
+import { batchBytesMax } from "@aether/core/internal/scheduling/auction/batch";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";

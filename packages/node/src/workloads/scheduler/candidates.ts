@@ -7,7 +7,7 @@ import { fences, isProven, isWiped } from "@aether/core/internal/fencing/fence/s
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
-import { findCandidate, ineligibility, type Candidate } from "@aether/core/internal/workloads/scheduler/eligibility";
+import { findCandidate, ineligibility, type Candidate } from "@aether/core/internal/workloads/placement/eligibility";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 
 const turnsMax = 10_000;

@@ -20,13 +20,13 @@ import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller
 import { targets } from "@aether/core/internal/maintenance/operation/state";
 import { nodeSystems } from "@aether/core/internal/maintenance/rollout/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { isOpen, migrations } from "@aether/core/internal/workloads/migration/state";
+import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
 import { isActive, placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { pools } from "@aether/core/internal/workloads/pool/state";
-import { hasOnlyDaemons } from "@aether/core/internal/workloads/scheduler/instances";
-import { requestMigration } from "@aether/core/internal/workloads/scheduler/migratable";
-import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
-import { workloadsOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { hasOnlyDaemons } from "@aether/core/internal/workloads/placement/instances";
+import { requestMigration } from "@aether/core/internal/scheduling/mobility/migratable";
+import { planWorkload } from "@aether/core/internal/scheduling/plan/plan";
+import { workloadsOfVolume } from "@aether/core/internal/workloads/placement/volume-users";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { rosters } from "@aether/core/internal/workloads/roster/state";
@@ -44,7 +44,7 @@ import { BatchAnnouncement } from "./announcement.ts";
 import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
-import { volumeMigrations } from "@aether/core/internal/storage/migration/state";
+import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
 import { hostGrants } from "@aether/core/internal/workloads/host-grant/state";
 
 export interface AuctionPorts {

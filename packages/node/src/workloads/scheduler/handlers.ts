@@ -2,9 +2,9 @@
 import { logRoutes } from "@aether/core/internal/api/log-routes";
 import { auctionId } from "@aether/core/internal/workloads/auction/events";
 import { reject } from "@aether/core/internal/kernel/command";
-import { rebalanceRoutes } from "@aether/core/internal/workloads/rebalance/routes";
-import { workloadRoutes } from "@aether/core/internal/workloads/workload/routes";
-import { countStates } from "@aether/core/internal/workloads/scheduler/show";
+import { rebalanceRoutes } from "@aether/core/internal/scheduling/rebalance/routes";
+import { workloadRoutes } from "@aether/core/internal/scheduling/workload/routes";
+import { countStates } from "@aether/core/internal/scheduling/workload/show";
 import { readTurns } from "@aether/store/internal/turns";
 import { planRebalance } from "./rebalance.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";

@@ -1,7 +1,7 @@
 /** What a successor holds is still there when its instance has stopped: its share of a quota, and the room for larger volumes. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { batchBytesMax } from "@aether/core/internal/workloads/scheduler/batch";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
+import { batchBytesMax } from "@aether/core/internal/scheduling/auction/batch";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { successors } from "@aether/core/internal/workloads/successor/state";

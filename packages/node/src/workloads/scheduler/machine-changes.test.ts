@@ -4,7 +4,7 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
-import { imageUploaded, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { imageUploaded, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { nics } from "@aether/core/internal/workloads/network/state";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";

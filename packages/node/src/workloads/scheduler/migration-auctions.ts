@@ -1,12 +1,12 @@
 /** The leader's controller that asks for bids for the migrations which have no target yet. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { findLot, type Lot } from "@aether/core/internal/maintenance/migration/choose";
+import { findLot, type Lot } from "@aether/core/internal/migration/vm/choose";
 import { operations, targets } from "@aether/core/internal/maintenance/operation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { ChooseMigrationTarget } from "@aether/core/internal/workloads/migration/commands";
-import { migrationKind } from "@aether/core/internal/workloads/scheduler/migratable";
+import { ChooseMigrationTarget } from "@aether/core/internal/migration/vm/commands";
+import { migrationKind } from "@aether/core/internal/scheduling/mobility/migratable";
 import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import { bidRulesOf } from "./announcement.ts";

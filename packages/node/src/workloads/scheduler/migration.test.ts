@@ -1,4 +1,4 @@
-/** Live migrations under the leader's real controllers. The rules' races are in core/src/maintenance/migration. */
+/** Live migrations under the leader's real controllers. The rules' races are in core/src/migration/vm. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { holderOf } from "@aether/core/internal/maintenance/operation/state";
 import { VolumeSnapshotsListed } from "@aether/core/internal/storage/backup/events";
@@ -8,15 +8,15 @@ import {
   VolumeMigrationBegun,
   VolumeMigrationCommitted,
   VolumeMigrationNodeLeft,
-} from "@aether/core/internal/storage/migration/events";
+} from "@aether/core/internal/migration/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
-import { localVolume, machineRecord, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { localVolume, machineRecord, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { placements, type Placement } from "@aether/core/internal/workloads/placement/state";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
-import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
-import { holdsUpDrain } from "@aether/core/internal/workloads/scheduler/migratable";
-import { leavesBeforeSwitch } from "@aether/core/internal/workloads/scheduler/overlap";
+import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
+import { holdsUpDrain } from "@aether/core/internal/scheduling/mobility/migratable";
+import { leavesBeforeSwitch } from "@aether/core/internal/scheduling/plan/overlap";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { specGrantRefusal } from "@aether/core/internal/workloads/tenant/grants";

@@ -1,7 +1,7 @@
 /** After an outage nodes return one by one. The first would win the work that still runs on the others, so its auctions wait a little. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
+import type { PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
 
 /** An agent dials at least every 8 s, and members greet about 200 a second. */
 const waitMs = 15_000;

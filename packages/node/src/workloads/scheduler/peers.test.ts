@@ -1,7 +1,7 @@
 /** How the scheduler orders the hooks of a service with `[peers]`. core's membership.test.ts has the rules of membership. */
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { rosters } from "@aether/core/internal/workloads/roster/state";
-import { workloadConditions } from "@aether/core/internal/workloads/workload/conditions";
+import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { expect, it } from "vitest";
 import { Market } from "./testing/market.ts";

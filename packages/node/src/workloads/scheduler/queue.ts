@@ -1,8 +1,8 @@
 /** The workloads that wait for an auction, and when each is next. Times are those of the leader's monotonic clock. */
 import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
-import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
-import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
-import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
+import { retryMs } from "@aether/core/internal/scheduling/workload/show";
+import type { Workload } from "@aether/core/internal/workloads/placement/instances";
+import type { PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
 
 export interface Entry {
   readonly workload: Workload;

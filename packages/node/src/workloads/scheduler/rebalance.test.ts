@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
-import { restMs } from "@aether/core/internal/workloads/rebalance/shortlist";
+import { restMs } from "@aether/core/internal/scheduling/rebalance/shortlist";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Question } from "../../cluster/agent-sessions/questions.ts";
 import { planRebalance, type RebalanceOptions } from "./rebalance.ts";

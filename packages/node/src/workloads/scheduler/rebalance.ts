@@ -4,10 +4,10 @@ import { staleRouterTo } from "@aether/core/internal/cluster/agent/port-reuse-ho
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import type { World } from "@aether/core/internal/kernel/world";
-import { proposeMoves } from "@aether/core/internal/workloads/rebalance/plan";
-import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
-import { shortlist, type Answers } from "@aether/core/internal/workloads/rebalance/shortlist";
-import { findCandidate, whyNoNewWork } from "@aether/core/internal/workloads/scheduler/eligibility";
+import { proposeMoves } from "@aether/core/internal/scheduling/rebalance/plan";
+import type { Move, RebalancePlan } from "@aether/core/internal/scheduling/rebalance/routes";
+import { shortlist, type Answers } from "@aether/core/internal/scheduling/rebalance/shortlist";
+import { findCandidate, whyNoNewWork } from "@aether/core/internal/workloads/placement/eligibility";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 
 export interface RebalanceOptions {

@@ -4,7 +4,7 @@ import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import { VolumeUsed } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { volumeView } from "@aether/core/internal/storage/volume/view";
-import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { MachineMarket } from "./testing/machines.ts";

@@ -12,7 +12,7 @@ import { canary } from "@aether/core/internal/delivery/routing/testing/samples";
 import { plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { OwnerSet } from "@aether/core/internal/sources/ownership/events";
 import { VolumeCreated } from "@aether/core/internal/storage/volume/events";
-import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
+import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { defaultPolicy, execRefusal } from "@aether/core/internal/workloads/tenant/policy";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";

@@ -1,9 +1,9 @@
 /** Handles the route for the resource usage of instances, by asking their agents. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { workloadRoutes } from "@aether/core/internal/workloads/workload/routes";
-import { instancesToMeasure, MeasuredUsage } from "@aether/core/internal/workloads/scheduler/usage";
-import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
+import { workloadRoutes } from "@aether/core/internal/scheduling/workload/routes";
+import { instancesToMeasure, MeasuredUsage } from "@aether/core/internal/scheduling/workload/usage";
+import { usageTopic } from "@aether/core/internal/workloads/placement/usage-topic";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../../cluster/server/declared-handlers.ts";

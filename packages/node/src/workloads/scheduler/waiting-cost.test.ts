@@ -1,8 +1,8 @@
 /** Instances that wait for a node must cost the members no time, and those that run little. Work is counted in reads of the world. */
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { workloadConditions } from "@aether/core/internal/workloads/workload/conditions";
+import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
-import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
+import { planWorkload } from "@aether/core/internal/scheduling/plan/plan";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, vi } from "vitest";
 import { Market, memory } from "./testing/market.ts";

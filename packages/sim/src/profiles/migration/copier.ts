@@ -1,6 +1,6 @@
 /** The copier that one process of an agent has: a model of what rsync, the checksums and the notes do to one volume on two hosts. */
 import { hash } from "node:crypto";
-import type { MoveEndpoint, MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveEndpoint, MoveRole } from "@aether/core/internal/migration/volume/protocol";
 import { Unreachable, type Copier, type Move, type Pass } from "@aether/node/internal/agent/storage/migration/ports";
 import type { Stream } from "../../world/stream.ts";
 import type { WorkHost } from "../cluster/agents/sim-host.ts";

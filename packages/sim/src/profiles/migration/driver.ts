@@ -1,5 +1,5 @@
 /** The driver that one process of an agent has: a model of what `send.ts` and `receive.ts` make two QEMUs do. */
-import { machineRecord } from "@aether/core/internal/workloads/migration/testing/machine";
+import { machineRecord } from "@aether/core/internal/migration/vm/testing/machine";
 import type { Departure, MigrationDriver, Reception } from "@aether/node/internal/agent/workloads/migration/ports";
 import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
 import type { Stream } from "../../world/stream.ts";

@@ -1,7 +1,7 @@
 /** Faults that are aimed at a migration's stages. Some last only milliseconds, which random faults would hardly meet. */
 import { CancelOperation } from "@aether/core/internal/maintenance/operation/commands";
-import { volumeMigrations } from "@aether/core/internal/storage/migration/state";
-import { migrations } from "@aether/core/internal/workloads/migration/state";
+import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
+import { migrations } from "@aether/core/internal/migration/vm/state";
 import type { MigrationsPlan } from "../../plan/migration.ts";
 import { cut, destroy, kill, reboot, spoilDisk, suspend } from "../cluster/agents/faults.ts";
 import type { Scene } from "../cluster/agents/scene.ts";

@@ -1,5 +1,5 @@
 /** What a host has for machines: disks, guests and run folders, and the product's migrations in each process of its agent. */
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Orders } from "@aether/node/internal/agent/ports";
 import { Moves } from "@aether/node/internal/agent/storage/migration/moves";

@@ -2,8 +2,8 @@
 import { UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { operations } from "@aether/core/internal/maintenance/operation/state";
-import { DiscardVolumeSource } from "@aether/core/internal/storage/migration/commands";
-import { volumeMigrations } from "@aether/core/internal/storage/migration/state";
+import { DiscardVolumeSource } from "@aether/core/internal/migration/volume/commands";
+import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
 import type { MigrationsPlan } from "../../plan/migration.ts";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { HostWork, SimHost, WorkHost } from "../cluster/agents/sim-host.ts";

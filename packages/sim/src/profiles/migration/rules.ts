@@ -2,9 +2,9 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { operations } from "@aether/core/internal/maintenance/operation/state";
-import { volumeMigrations } from "@aether/core/internal/storage/migration/state";
+import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { keepsCopy, migrations, type MigrationRow } from "@aether/core/internal/workloads/migration/state";
+import { keepsCopy, migrations, type MigrationRow } from "@aether/core/internal/migration/vm/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { hold } from "../../checks/violation.ts";
 import type { Scene } from "../cluster/agents/scene.ts";

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, vi } from "vitest";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { projects, type Curl, type Project } from "./projects.ts";
 import { applicationsFolder, serveImages, writeCertificate } from "./registry.ts";
 import { readFirewallScript, RentedServers } from "./servers.ts";

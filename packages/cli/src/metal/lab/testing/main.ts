@@ -1,7 +1,7 @@
 /** `npm run lab [-- --machines N]`: the whole tutorial on bonded NICs with a tagged VLAN, and where the time of an installation goes. */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
-import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { humanDuration, renderTable } from "../../../base/terminal/table.ts";
 import { waitFor } from "../../../base/terminal/wait.ts";
 import { labObstacle, Tutorial } from "./tutorial.ts";

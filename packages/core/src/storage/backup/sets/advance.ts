@@ -17,7 +17,7 @@ import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
 import { RosterSet, type Peer } from "../../../workloads/roster/events.ts";
 import { rosters } from "../../../workloads/roster/state.ts";
-import { isResponding, usersOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
+import { isResponding, usersOfVolume } from "../../failover/volume-failover.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobEnded, VolumeJobPassed, VolumeJobRequested } from "../../job/events.ts";
 import { faultCharsMax, followedFault } from "../../job/limits.ts";

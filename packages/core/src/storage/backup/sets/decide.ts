@@ -8,7 +8,7 @@ import { refuseFeature } from "../../../kernel/features.ts";
 import { sees } from "../../../kernel/tenancy.ts";
 import type { World } from "../../../kernel/world.ts";
 import { fullNameOf } from "../../../workloads/names/names.ts";
-import { workloadOfVolume } from "../../../workloads/scheduler/volume-failover.ts";
+import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobCancelOrdered } from "../../job/events.ts";
 import { keptSnapshotName } from "../../job/limits.ts";

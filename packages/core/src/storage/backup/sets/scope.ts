@@ -5,7 +5,7 @@
 import { services, type Service } from "../../../delivery/application/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { applicationOfSpec, isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
-import type { Workload } from "../../../workloads/scheduler/instances.ts";
+import type { Workload } from "../../../workloads/placement/instances.ts";
 import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";

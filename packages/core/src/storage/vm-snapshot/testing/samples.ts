@@ -1,4 +1,4 @@
-import { machineTemplate } from "../../../workloads/migration/testing/machine.ts";
+import { machineTemplate } from "../../../migration/vm/testing/machine.ts";
 import { specOf } from "../../../workloads/spec/testing/specs.ts";
 import * as events from "../events.ts";
 

@@ -2,7 +2,7 @@
 import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkLink } from "@aether/core/internal/network/protocol/report";
-import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
+import { migrationsInView } from "@aether/core/internal/migration/vm/view-key";
 import { needsPeerAddress } from "@aether/core/internal/workloads/spec/peers";
 import { asksForInterface } from "@aether/core/internal/workloads/spec/private-network";
 import { privatePortsOf } from "@aether/core/internal/workloads/spec/private-ports";

@@ -1,7 +1,7 @@
 /** The disk driver `drbd` (docs/internals/storage/drbd.md). Snapshots are those of the logical volume below DRBD, on one node. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { splitBrainIn, type DrbdEvent } from "../../../host/drbd.ts";
 import type { Orders } from "../../ports.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";

@@ -4,7 +4,7 @@
  * except in a mirror, which needs no such file.
  */
 import { join } from "node:path";
-import { convertsInFolder, keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/storage/migration/protocol";
+import { convertsInFolder, keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/migration/volume/protocol";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";

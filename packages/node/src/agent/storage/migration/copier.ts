@@ -1,7 +1,7 @@
 /** Does for volumes' migrations what needs a real node: drivers, child processes, connections and QEMU's monitor. */
 import { hash } from "node:crypto";
 import type { Duplex } from "node:stream";
-import type { MoveEndpoint, MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveEndpoint, MoveRole } from "@aether/core/internal/migration/volume/protocol";
 import { isShared, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import type { Comparison } from "../../workloads/migration/comparison.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";

@@ -1,5 +1,5 @@
 /** Stands in for {@link Moves} until the node's view has a volume's migration, so that other agents load none of it. */
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import type { WebSocket } from "ws";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";

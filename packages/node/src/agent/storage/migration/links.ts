@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { Socket } from "node:net";
 import { duplexPair, type Duplex } from "node:stream";
-import type { MoveEndpoint } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveEndpoint } from "@aether/core/internal/migration/volume/protocol";
 import type { WebSocket } from "ws";
 import type { MigrationLink } from "../../workloads/migration/ports.ts";
 import {

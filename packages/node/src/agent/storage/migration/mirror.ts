@@ -1,5 +1,5 @@
 /** A running machine's disk goes to another driver of its node. The commands are in QEMU's "Live Block Device Operations". */
-import type { MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveRole } from "@aether/core/internal/migration/volume/protocol";
 import {
   blockBytes,
   compareAll,

@@ -1,6 +1,6 @@
 /** A node's sides of the volumes' migrations in its view (docs/internals/storage/volume-migration.md). */
-import type { MoveRole, VolumeMigrationReceipt } from "@aether/core/internal/storage/migration/protocol";
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import type { MoveRole, VolumeMigrationReceipt } from "@aether/core/internal/migration/volume/protocol";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import type { Orders } from "../../ports.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 import type { MovePorts } from "./ports.ts";

@@ -1,5 +1,5 @@
 /** What volumes' migrations need of their node. They do no I/O of their own, so the simulator runs them too. */
-import type { MoveEndpoint, MoveProgress, MoveRole, VolumeMigrationView } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveEndpoint, MoveProgress, MoveRole, VolumeMigrationView } from "@aether/core/internal/migration/volume/protocol";
 import type { AgentPorts } from "../../ports.ts";
 
 export interface MovePorts extends Pick<AgentPorts, "clock" | "log"> {

@@ -5,7 +5,7 @@
  * Invariant: a side never decides the outcome. After a failure of its own it reports `failed`, and waits for the log's decision.
  */
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
-import { isUndecided, type MoveRole, type SideReceipt } from "@aether/core/internal/storage/migration/protocol";
+import { isUndecided, type MoveRole, type SideReceipt } from "@aether/core/internal/migration/volume/protocol";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Move, MovePorts } from "./ports.ts";

@@ -2,7 +2,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/storage/migration/protocol";
+import { keepsImage, type MoveRole, type VolumeMove } from "@aether/core/internal/migration/volume/protocol";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { isSamePlace, isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { listFolder } from "@aether/system/internal/durable-file";

@@ -2,7 +2,7 @@
  * The side that volumes leave.
  * Invariant: it is closed to writers before the last pass, and opens again only when a settled view says that the migration is aborted.
  */
-import type { MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveRole } from "@aether/core/internal/migration/volume/protocol";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Unreachable, type Pass } from "./ports.ts";
 import { Side } from "./side.ts";

@@ -1,5 +1,5 @@
 /** The side that volumes come to. Its copy is no volume until a view says that the log has committed. */
-import type { MoveEndpoint } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveEndpoint } from "@aether/core/internal/migration/volume/protocol";
 import { Side } from "./side.ts";
 
 export class Target extends Side {

@@ -2,7 +2,7 @@
  * The sessions of `exec` and `cp` that can write to volumes. A migration's last pass would miss what they write afterwards, so they end
  * before it. The instance's stop does not do that for a copy at rest, or for a process without cgroups.
  */
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import type { View } from "../../ports.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 

@@ -13,7 +13,7 @@ import {
   type Storage,
   type VolumeUse,
 } from "@aether/core/internal/workloads/spec/storage";
-import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { resolveAccount } from "../../workloads/runtime/account.ts";

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import type { Amounts, Offer } from "@aether/core/internal/workloads/bid/protocol";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { RecentSeries, type Column } from "@aether/core/internal/kernel/recent-series";
-import type { InstanceUsage, UsageSeriesQuestion, UsageTotals } from "@aether/core/internal/workloads/scheduler/usage-topic";
+import type { InstanceUsage, UsageSeriesQuestion, UsageTotals } from "@aether/core/internal/workloads/placement/usage-topic";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { runToEnd } from "@aether/system/internal/run-to-end";

@@ -3,7 +3,7 @@
  * and only the others are compared in the pause.
  */
 import { createHash, hash } from "node:crypto";
-import { noDisksDigest } from "@aether/core/internal/workloads/migration/protocol";
+import { noDisksDigest } from "@aether/core/internal/migration/vm/protocol";
 
 export interface DiskSize {
   readonly id: string;

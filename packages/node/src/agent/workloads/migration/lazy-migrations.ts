@@ -1,6 +1,6 @@
 /** Stands in for {@link Migrations} until the node has a QEMU machine or a migration, so that other agents load none of it. */
 import { levelSupports } from "@aether/core/internal/kernel/features";
-import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
+import { migrationsInView } from "@aether/core/internal/migration/vm/view-key";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import type { WebSocket } from "ws";

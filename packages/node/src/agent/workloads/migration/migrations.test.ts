@@ -1,5 +1,5 @@
 import { setImmediate as settled } from "node:timers/promises";
-import { machineRecord } from "@aether/core/internal/workloads/migration/testing/machine";
+import { machineRecord } from "@aether/core/internal/migration/vm/testing/machine";
 import { expect, it } from "vitest";
 import { emptyView } from "../../link/view.ts";
 import { Migrations } from "./migrations.ts";

@@ -1,6 +1,6 @@
 /** A node's migrations, and the records of its running machines: docs/internals/workloads/migration.md. */
 import { isDeepStrictEqual } from "node:util";
-import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import { recordLimits, type MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import type { WebSocket } from "ws";
 import type { Orders } from "../../ports.ts";

@@ -1,5 +1,5 @@
 /** What migrations need of their node. They do no I/O of their own, so the simulator runs them too. */
-import type { MigrationProgress, MigrationReceipt, MigrationView } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationProgress, MigrationReceipt, MigrationView } from "@aether/core/internal/migration/vm/protocol";
 import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { WebSocket } from "ws";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationProgress } from "@aether/core/internal/migration/vm/protocol";
 import { mirrorProgress, watchProgress } from "./progress.ts";
 
 const MiB = 2 ** 20;

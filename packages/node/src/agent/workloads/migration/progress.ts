@@ -1,5 +1,5 @@
 /** Tells a migration that gets on from one that never will. */
-import { stalledMs, type MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import { stalledMs, type MigrationProgress } from "@aether/core/internal/migration/vm/protocol";
 
 type Report = (progress: MigrationProgress) => void;
 

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentPorts } from "../../ports.ts";

@@ -4,7 +4,7 @@ import { readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import type { MigrationLimits, MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationLimits, MigrationProgress } from "@aether/core/internal/migration/vm/protocol";
 import { sendBitmapsAlong } from "../runtime/vm/backup-bitmaps.ts";
 import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";

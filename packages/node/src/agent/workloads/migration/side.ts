@@ -1,5 +1,5 @@
 /** What the source and the target of a migration have in common: one attempt, the log's decision, and the work that follows from it. */
-import type { MigrationReceipt, MigrationView } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationReceipt, MigrationView } from "@aether/core/internal/migration/vm/protocol";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { Orders } from "../../ports.ts";

@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationProgress } from "@aether/core/internal/migration/vm/protocol";
 import type { Drive } from "../runtime/vm/monitor.ts";
 import { blockBytes, compareAll, type Block, type DigestBlocks } from "./comparison.ts";
 import { seedPieceBytes, type Control } from "./control.ts";

@@ -1,5 +1,5 @@
 import { setImmediate as settled } from "node:timers/promises";
-import type { MigrationView } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationView } from "@aether/core/internal/migration/vm/protocol";
 import { expect, it, vi } from "vitest";
 import { emptyView } from "../../link/view.ts";
 import type { Orders } from "../../ports.ts";

@@ -2,7 +2,7 @@
  * The node that a machine leaves.
  * Invariant: a guest that was sent completely continues here only when a settled view says that this very migration is aborted.
  */
-import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import type { Task } from "../runtime/runtime.ts";
 import { Side, type Decision } from "./side.ts";
 

@@ -1,5 +1,5 @@
 /** The node that a machine comes to. The task's runner starts QEMU paused, and continues it when the view has the new placement. */
-import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { WebSocket } from "ws";

@@ -5,7 +5,7 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { duplexPair, type Duplex } from "node:stream";
-import { noDisksDigest } from "@aether/core/internal/workloads/migration/protocol";
+import { noDisksDigest } from "@aether/core/internal/migration/vm/protocol";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { listDrives, Monitor } from "../runtime/vm/monitor.ts";

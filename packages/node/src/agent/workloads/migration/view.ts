@@ -1,6 +1,6 @@
 /** What a view says of migrations, and what that means for the node's tasks. */
-import type { MigrationView } from "@aether/core/internal/workloads/migration/protocol";
-import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
+import type { MigrationView } from "@aether/core/internal/migration/vm/protocol";
+import { migrationsInView } from "@aether/core/internal/migration/vm/view-key";
 import type { PlacementView } from "@aether/core/internal/workloads/placement/assignment";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import type { View } from "../../ports.ts";

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { listInputs } from "@aether/core/internal/workloads/scheduler/succession";
+import { listInputs } from "@aether/core/internal/scheduling/plan/succession";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { loadAhead, type LoadSources } from "./load-ahead.ts";
 

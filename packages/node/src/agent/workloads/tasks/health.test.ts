@@ -1,4 +1,4 @@
-import { machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { assignmentOf } from "../runtime/testing/task.ts";
 import { Node, pass, works } from "./testing/node.ts";

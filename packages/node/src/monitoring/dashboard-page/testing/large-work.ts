@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/workload/shapes";
 
 const since = Date.now();
 

@@ -1,9 +1,9 @@
 /** A `Market` at feature level 6, whose nodes run machines and take each step of a migration 10 ms after they are told. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { operations } from "@aether/core/internal/maintenance/operation/state";
-import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
-import { isOpen, migrations } from "@aether/core/internal/workloads/migration/state";
-import { imageUploaded, machineRecord, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
+import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
+import { imageUploaded, machineRecord, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { registry } from "@aether/core/internal/registry";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { fromPure } from "../../../cluster/runner/controller.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { open, readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FenceClosed } from "@aether/core/internal/fencing/fence/events";
-import type { NodeName } from "@aether/core/internal/maintenance/migration/testing/migration-bench";
+import type { NodeName } from "@aether/core/internal/migration/vm/testing/migration-bench";
 import type { SyncLimits } from "@aether/core/internal/storage/drbd/order";
 import { DrbdReader } from "../../../sites/facts/drbd-reader.ts";
 import { watchEvents, type DrbdHost } from "../kernel.ts";

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MigrationBench, nodeNames, type NodeName } from "@aether/core/internal/maintenance/migration/testing/migration-bench";
+import { MigrationBench, nodeNames, type NodeName } from "@aether/core/internal/migration/vm/testing/migration-bench";
 import { newTarget } from "@aether/core/internal/maintenance/operation/state";
 import { replicationUpgrade } from "@aether/core/internal/sites/replication-upgrade/kind";
 import { planUpgrade } from "@aether/core/internal/sites/replication-upgrade/plan";
@@ -14,7 +14,7 @@ import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
 import { volumeView } from "@aether/core/internal/storage/volume/view";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
-import { localVolume } from "@aether/core/internal/workloads/migration/testing/machine";
+import { localVolume } from "@aether/core/internal/migration/vm/testing/machine";
 import { emptyView } from "../../../link/view.ts";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { LvmDriver } from "../../drivers/lvm.ts";

@@ -1,7 +1,7 @@
 /** Live migrations of a machine on real DRBD: one that commits, one that loses its link, and one that loses its source. */
 import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
-import type { NodeName } from "@aether/core/internal/maintenance/migration/testing/migration-bench";
+import type { NodeName } from "@aether/core/internal/migration/vm/testing/migration-bench";
 import { drbdsetup, type DrbdHost } from "../kernel.ts";
 import { PlayedSite } from "./played-site.ts";
 

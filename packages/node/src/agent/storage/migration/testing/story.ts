@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import type { MoveProgress, MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import type { MoveProgress, MoveRole } from "@aether/core/internal/migration/volume/protocol";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { emptyView } from "../../../link/view.ts";
 import { loadDriver } from "../../drivers/list.ts";

@@ -3,7 +3,7 @@ import { createPublicKey } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { MigrationPhase, MigrationReceipt, MigrationView } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationPhase, MigrationReceipt, MigrationView } from "@aether/core/internal/migration/vm/protocol";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";

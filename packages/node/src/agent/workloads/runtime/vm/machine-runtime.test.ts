@@ -1,4 +1,4 @@
-import { machineRecord, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
+import { machineRecord, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { expect, it } from "vitest";
 import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";

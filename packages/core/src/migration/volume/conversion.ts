@@ -1,0 +1,54 @@
+/** The rules for a migration that converts a disk from or to qcow2, or takes snapshots along. Both need feature level 7. */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { levelFor } from "../../kernel/features.ts";
+import type { World } from "../../kernel/world.ts";
+import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "./protocol.ts";
+import type { Volume } from "../../storage/volume/state.ts";
+import { whySnapshotsStay } from "../../scheduling/mobility/travelling-snapshots.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import type { Storage } from "../../workloads/spec/storage.ts";
+
+/** `spec` is that of the instance which wants the volume, if any does. */
+export function validateConversion(
+  world: World,
+  { id, row }: Volume,
+  spec: WorkloadSpec | undefined,
+  to: Storage,
+): Rejection | null {
+  if (!supports(world, "volumeConversion") || !agentSupports(world, row.node, "volumeConversion"))
+    return reject(
+      "feature_level",
+      `a conversion from or to qcow2 needs feature level ${levelFor("volumeConversion")}, and an agent of 0.7.0 on ${row.node}`,
+      "see: aether cluster upgrade --help",
+    );
+  if (to.driver !== "qcow2" || spec?.template.vm?.engine === "qemu") return null;
+  // Nothing else shows that the volume holds only a disk, and an image has no room for other files.
+  if (spec === undefined) return reject("conflict", `no machine has ${id}`, "attach it to its machine, and stop that");
+  return reject("conflict", "only a virtual machine under QEMU can use qcow2", "name another driver");
+}
+
+/** For a root disk whose firmware's state would have to leave its own volume, or get one. Only the latter survives a restore. */
+export function firmwareRefusal({ id, row }: Volume, to: Storage, hasFirmwareVolume: boolean): Rejection {
+  const restore = `aether volume restore NEW_VOLUME --from-volume ${id}`;
+  return reject(
+    "conflict",
+    `${id} is a root disk, and ${to.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
+    hasFirmwareVolume
+      ? `name qcow2, zfs or lvm; or restore its backup into a new machine on ${to.driver}, which has new variables and a new TPM: ${restore}`
+      : `name folder, shared or nfs; or restore its backup into a new machine on qcow2: ${restore}`,
+  );
+}
+
+/** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
+export function whyNotReceiver(world: World, move: VolumeMove, source: string, node: string): string | null {
+  const isOlder = !agentSupports(world, node, "volumeConversion");
+  // Only the source knows whether an image is a linked clone, which an older agent would refuse to start.
+  const mayBeLinked = keepsImage(move) && supports(world, "vmTemplates") && agentSupports(world, source, "vmTemplates");
+  if (isOlder && (convertsImage(move) || mayBeLinked)) return "its agent is older than 0.7.0";
+  // The folder's own snapshots and backups would include the image that the source keeps in it.
+  if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")
+    return "the raw disk would lie in the folder of the image; name another node, or another --location";
+  return whySnapshotsStay(world, move.id, node, keepsImage(move));
+}

@@ -1,0 +1,95 @@
+/** A batch of auctions while it is being decided. Its events become one entry of the log. */
+import type { DecideAuctions, Selection } from "../../workloads/auction/commands.ts";
+import { Tallies } from "../../workloads/auction/reasons.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
+import type { Placement } from "../../workloads/placement/state.ts";
+import { jsonBytes } from "../../workloads/spec/rules.ts";
+import type { Constraints } from "../../workloads/spec/spec.ts";
+import { Bidders, type Bidder, type Field } from "./bidders.ts";
+import { Ledger } from "../../workloads/capacity/ledger.ts";
+import { NicAllocator } from "../../workloads/network/allocate.ts";
+
+export const batchBytesMax = 512 * 1024;
+/** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
+const headroomBytes = 32 * 1024;
+/** The most bids that one batch scores. The leader sends no heartbeat meanwhile; twice as many took most of an election timeout. */
+const effortMax = 50_000;
+
+export class Batch {
+  readonly world: World;
+  readonly bits: string;
+  readonly now: number;
+  readonly ledger: Ledger;
+  readonly nics: NicAllocator;
+  readonly bidders: Bidders;
+  readonly announced: ReadonlySet<string>;
+  readonly events: DomainEvent[] = [];
+  readonly stopped = new Set<string>();
+  /** The volumes that its placements write to, or whose growth its successors begin to hold. `world` does not show that yet. */
+  readonly claimed = new Set<string>();
+  /** The number of the next auction. */
+  n = 0;
+  effort = 0;
+  #bytes = 0;
+  readonly #fields = new Map<string, readonly [Selection, Field]>();
+
+  constructor(
+    world: World,
+    { answers, needs, unsure = false }: Pick<typeof DecideAuctions.Type, "answers" | "needs" | "unsure">,
+    bits: string,
+    now = 0,
+  ) {
+    this.world = world;
+    this.bits = bits;
+    this.now = now;
+    this.ledger = new Ledger(world);
+    this.nics = new NicAllocator(world, bits, now, unsure);
+    this.bidders = new Bidders(world, this.ledger, answers);
+    this.announced = new Set(needs);
+  }
+
+  get isFull(): boolean {
+    return this.#bytes > batchBytesMax - headroomBytes || this.effort > effortMax;
+  }
+
+  /** Workloads with the same constraints and needs, given as `likeness`, share one check of their bidders. */
+  sharedField(selection: Selection, likeness: string, make: () => Field): Field {
+    let known = this.#fields.get(likeness);
+    if (known?.[0] !== selection) this.#fields.set(likeness, (known = [selection, make()]));
+    return known[1];
+  }
+
+  /** Admits the nodes that have answered in time, are on duty and in contact, match the constraints, and meet the needs. */
+  buildField({ nodes, others }: Selection, constraints: Constraints, needs: readonly string[]): Field {
+    const bidders = new Array<Bidder>();
+    const tallies = new Tallies(others);
+    let awaitsTrial = false;
+    // A bid says nothing about a need that its request did not name.
+    const wasAnnounced = needs.every((need) => this.announced.has(need));
+    for (const name of nodes) {
+      const admitted = wasAnnounced ? this.bidders.admit(name, constraints, needs) : { reason: "not-asked" };
+      if (!("reason" in admitted)) {
+        bidders.push(admitted);
+        continue;
+      }
+      tallies.add(admitted);
+      if (admitted.reason === "late") awaitsTrial ||= !("reason" in this.bidders.admitUntried(name, constraints, needs));
+    }
+    this.effort += nodes.length;
+    return { asked: nodes.length, bidders, others: tallies.list(), busy: this.bidders.busyRangeOf(bidders), awaitsTrial };
+  }
+
+  add(event: DomainEvent): void {
+    this.events.push(event);
+    this.#bytes += jsonBytes(event);
+  }
+
+  /** Its tenant gets the quota back now; its node gets the room back with the receipt. */
+  stop({ id, row }: Placement, why: Parameters<typeof PlacementStopOrdered.of>[1]): void {
+    this.stopped.add(id);
+    this.add(PlacementStopOrdered.of(id, why));
+    if (row.tenant !== undefined) this.ledger.charge("tenant", row.tenant, row.reservation, -1);
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * The alerts of workloads: `workload-failing`, `vm-paused`, `job-overdue`, `workload-unplaced` and `peers-not-spread`.
+ *
+ * A check gives a finding, which raises its alert once it has lasted for `forMs`; null, which resolves the alert; or "unknown", which does
+ * neither. While a check gives a finding or "unknown", it is repeated every `recheckMs`.
+ *
+ * A placement is *active* while it has neither ended nor been ordered to stop. It is *ready* if it also runs, passes its checks, and its
+ * node is not lost. Its `since` is when its phase last changed. A workload *wants instances* while it is wanted running; a job wants them
+ * only during a run.
+ */
+import type { Condition, Finding } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { isActive, isUnready, placements, workloadOf, type Placement } from "../../workloads/placement/state.ts";
+import { isSlotStopped, wantsInstances, workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
+import { placementPresence } from "../../workloads/placement/eligibility.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
+import type { InstanceShown } from "../../workloads/workload/shapes.ts";
+import { showInstance, summariseWorkload } from "./show.ts";
+
+type Verdict = Finding | "unknown" | null;
+
+/**
+ * For so long after a start, an instance's state says little: one that crashes every few seconds is ready in between, and a new one is not
+ * ready yet.
+ */
+const settlingMs = 60_000;
+
+/** An instance flaps if it crashes every few minutes. The time is below the alert's default `forMs`, so one further crash raises no alert. */
+const flapping = { restartsMin: 3, withinMs: 250_000 };
+
+/** A run is overdue only when the next due time is so long ago. */
+const overdueAfterMs = 1_000;
+
+/** The workloads to check again when a placement or an agent has changed. */
+const wokenBy = {
+  placement: (_world: World, id: string) => [workloadOf(id)],
+  agent: (world: World, node: string) => world.by(placements, "node", node).map(({ row }) => row.workload),
+};
+
+/** A check reads all placements of its workload, so it counts as one further check for every five of them. */
+const cost = (world: World, name: string): number => 1 + world.countBy(placements, "workload", name) / 5;
+
+export const workloadConditions: readonly Condition<WorkloadRow>[] = [
+  {
+    name: "workload-failing",
+    about: "instances crash or are not ready, or a job has failed; critical when none is ready",
+    severity: "warning",
+    forMs: 300_000,
+    recheckMs: 15_000,
+    cost,
+    // Needs no wake-up for `showInstance()`: it only words the summary.
+    // Late for `fence`: it tells whether an instance's node is proven off.
+    wokenBy,
+    check: checkFailing,
+  },
+  {
+    name: "vm-paused",
+    about: "a virtual machine stands still, because the storage of one of its disks is full",
+    severity: "critical",
+    forMs: 0,
+    recheckMs: 15_000,
+    cost,
+    wokenBy: { placement: wokenBy.placement },
+    check: checkPaused,
+  },
+  {
+    name: "job-overdue",
+    about: "a scheduled job's due time has passed, and its run before has not ended",
+    severity: "warning",
+    forMs: 60_000,
+    recheckMs: 15_000,
+    check: checkOverdue,
+  },
+  {
+    name: "workload-unplaced",
+    about: "no node takes an instance; critical when none of a service is ready",
+    severity: "warning",
+    forMs: 120_000,
+    recheckMs: 15_000,
+    cost,
+    // Late for `summariseWorkload()`: it plans the workload. An auction that finds no node changes the `auction` row, which is watched.
+    // Late for `fence`: it tells whether an instance's node is proven off.
+    wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
+    check: checkUnplaced,
+  },
+  {
+    name: "peers-not-spread",
+    about: "most members of a group with [peers] are on one node, although it asks for a spread",
+    severity: "warning",
+    forMs: 60_000,
+    cost,
+    wokenBy: { placement: wokenBy.placement },
+    check: checkSpread,
+  },
+];
+
+/** Reports a job's failed run; or else an instance that fails now; or else one that flaps. An instance without a placement is not seen here. */
+function checkFailing(workload: WorkloadRow, name: string, world: World, now: number): Verdict {
+  if (workload.wanted !== "running") return null;
+  if (workload.outcome === "failed") return { summary: `job ${name} has failed`, next: showHint(name), needsPerson: true };
+  if (!wantsInstances(workload)) return null;
+
+  const isJob = workload.spec.type === "job";
+  const allPlacements = world.by(placements, "workload", name);
+  const failing = new Set(allPlacements.filter((placement) => isFailing(world, placement, workload, now)));
+  if (failing.size === 0) {
+    const flapper = allPlacements.find((placement) => isFlapping(placement, now));
+    if (flapper !== undefined) {
+      const summary = `workload ${name} is degraded: ${showInstance(world, flapper).name} has restarted again`;
+      return { summary, next: showHint(name) };
+    }
+    // A job's run may still fail, so only its end resolves an alert.
+    return isJob ? "unknown" : null;
+  }
+
+  // A workload is down if no placement is ready without also failing. A job is never down, only degraded.
+  const isDown = !isJob && !allPlacements.some((placement) => !failing.has(placement) && isReady(world, placement));
+  // An update or a drain has starting instances for as long as it takes, so these count only if the workload is down.
+  const culprit = [...failing].find((placement) => isDown || !isStarting(placement, now));
+  if (culprit === undefined) return "unknown";
+  const instance = showInstance(world, culprit);
+  return {
+    summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
+    next: showHint(name),
+    severity: isDown ? "critical" : "warning",
+  };
+}
+
+function checkPaused({ spec }: WorkloadRow, name: string, world: World): Verdict {
+  if (spec.template.kind !== "vm") return null;
+  const paused = world
+    .by(placements, "workload", name)
+    .find(({ row }) => isActive(row) && row.report?.state.isPaused === true)?.row;
+  if (paused === undefined) return null;
+  return {
+    summary: `${name}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
+    next: { ...showHint(name), when: "to see which disk needs room" },
+    needsPerson: true,
+  };
+}
+
+function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: number): Verdict {
+  const { nextRunAt, spec } = workload;
+  // A workload has no due time if it has no schedule, or is stopped or removed.
+  if (nextRunAt === null) return null;
+  // Due times that have piled up count also in the moment between two runs. So the alert is resolved only between runs with none due.
+  const isBetweenRuns = !wantsInstances(workload);
+  if (isBetweenRuns && now < nextRunAt) return null;
+  // Time alone makes a run overdue, without a change of any row. "unknown" has the check repeated.
+  if (now < nextRunAt + overdueAfterMs) return "unknown";
+  const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
+  return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...showHint(name), when } };
+}
+
+function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number): Verdict {
+  const workload = world.get(workloads, name);
+  if (workload === undefined || !wantsInstances(row)) return null;
+  // Instances wait if their auction has failed, or if something keeps them from it.
+  const { waiting, ready } = summariseWorkload(world, workload, now);
+  if (waiting === null) return null;
+  // Instances that run on at a lost node are among the waiting ones. They raise no alert unless others wait too.
+  const onLostNodes = world.by(placements, "workload", name).filter((placement) => runsOnAtLostNode(world, placement, row));
+  if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
+  return {
+    summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
+    next: showHint(name),
+    severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
+  };
+}
+
+function checkSpread({ spec }: WorkloadRow, name: string, world: World): Verdict {
+  if (spec.template.peers === undefined || spec.spread === undefined || spec.replicas < 2) return null;
+  // An instance that is between two placements mostly returns to its node, so each counts with its newest one.
+  const oldestFirst = world.by(placements, "workload", name).toSorted((a, b) => a.row.serial - b.row.serial);
+  const nodeOfSlot = new Map(oldestFirst.map(({ row }) => [Number(row.slot), row.node]));
+  const members = [...nodeOfSlot].filter(([slot]) => slot < spec.replicas);
+  const crowded = [...Map.groupBy(members, ([, node]) => node)].find(([, here]) => here.length > spec.replicas / 2);
+  if (crowded === undefined) return null;
+  const [node, here] = crowded;
+  return {
+    summary: `${here.length} of the ${spec.replicas} members of ${name} are on ${node}, so the loss of that node takes their quorum`,
+    next: { when: "to move a member with its data to another node", command: "aether volume migrate --help" },
+    needsPerson: true,
+  };
+}
+
+function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
+  const { row } = placement;
+  const report = row.report?.state;
+  if (isSlotStopped(workload, row.slot)) return false;
+  // A failed placement counts if it has failed by itself in the present run. It is retired when its instance is to run again.
+  if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === workload.run;
+  if (!isActive(row) || runsOnAtLostNode(world, placement, workload)) return false;
+  // A daemon's instance belongs to its node, so it is not missed when that node is gone.
+  const isNodeLostOrGone = placementPresence(world, row) !== "present";
+  if (isNodeLostOrGone) return workload.spec.type !== "daemon";
+  const hasJustCrashed = (report?.restarts ?? 0) > 0 && isWithin(settlingMs, row.since, now);
+  if (report?.phase === "restarting" || hasJustCrashed) return true;
+  // A job need not be ready.
+  return workload.spec.type !== "job" && !isReady(world, placement);
+}
+
+/** A daemon, and an instance that stays, run on without the cluster when their node is lost. The node has its own alert. */
+function runsOnAtLostNode(world: World, { row }: Placement, { spec }: WorkloadRow): boolean {
+  const runsWithoutCluster = spec.type === "daemon" || row.stay === true;
+  return isActive(row) && runsWithoutCluster && placementPresence(world, row) === "lost";
+}
+
+function isFlapping({ row }: Placement, now: number): boolean {
+  const restarts = row.report?.state.restarts ?? 0;
+  return isActive(row) && restarts >= flapping.restartsMin && isWithin(flapping.withinMs, row.since, now);
+}
+
+/** Whether the instance has just been placed or started, and has not crashed. */
+function isStarting({ row }: Placement, now: number): boolean {
+  const report = row.report?.state;
+  const hasCrashed = (report?.restarts ?? 0) !== 0 || report?.phase === "restarting";
+  return isActive(row) && !hasCrashed && isWithin(settlingMs, row.since, now);
+}
+
+function describeFailure({ row }: Placement, { state, exit }: InstanceShown): string {
+  if (state === "unknown") return "is on a lost node";
+  const hasNeverExited = exit === null;
+  const failsReadinessCheck = isUnready(row);
+  return hasNeverExited || failsReadinessCheck ? "is not ready" : "keeps failing";
+}
+
+/** The log's time may be ahead of the clock, so the distance counts in both directions. */
+const isWithin = (distanceMs: number, loggedAt: number, now: number): boolean => Math.abs(now - loggedAt) < distanceMs;
+
+const showHint = (name: string) => ({ when: "to see why", command: `aether workload show ${name}` });

@@ -1,0 +1,46 @@
+/** What some commands would put at stake, without writing anything. Dry runs and dialogs ask here before they send the command. */
+import {
+  DeployApplication,
+  RemoveService,
+  RevertService,
+  ScaleService,
+  StartWorkloadInstance,
+} from "../../delivery/application/commands.ts";
+import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
+import { reject, type Command, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Stakes } from "../../storage/consent/shapes.ts";
+import { DeleteVolume } from "../../storage/volume/commands.ts";
+import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
+import { Attempt } from "./attempt.ts";
+import { assumeUploaded } from "./plan.ts";
+import { findStakesOfCommand } from "../data-guard/guard.ts";
+
+/** A viewer may ask too, and must not learn from the refusals of other commands what it cannot read. */
+const previewed: readonly string[] = [
+  DeclareWorkload,
+  RemoveWorkload,
+  DeployApplication,
+  ScaleService,
+  RevertService,
+  RemoveService,
+  RollBackDeployment,
+  DeleteVolume,
+  StartWorkloadInstance,
+].map(({ type }) => type);
+
+/** `uploads`: digests that count as artifacts of the cluster. It answers with the command's refusal, if its rule has one. */
+export function previewStakes(
+  registry: Registry,
+  world: World,
+  { command: input, uploads = [] }: { readonly command: Command; readonly uploads?: readonly string[] },
+  context: DecideContext,
+): Stakes | Rejection {
+  if (!previewed.includes(input.type))
+    return reject("invalid", "the stakes of this type of command cannot be asked for", `the types are ${previewed.join(", ")}`);
+  const attempt = new Attempt(registry, world, context);
+  attempt.draft.apply(uploads.map((digest) => assumeUploaded(digest, context)));
+  const decision = attempt.decide(input);
+  return "rejected" in decision ? decision : findStakesOfCommand(registry, world, input, decision.events, context);
+}

@@ -1,0 +1,48 @@
+/** Renames as the list of stakes sees them: those that a change makes, and those that it seems to have forgotten to state. */
+import type { World } from "../../kernel/world.ts";
+import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import { applicationOwner } from "../../storage/consent/volume.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { fullNameOf, scopedNameOf, shortNameOf } from "../../workloads/names/names.ts";
+import { membersOf } from "../../storage/claim/volume-group.ts";
+import { applicationVolumeIds } from "../../workloads/spec/storage.ts";
+import { services } from "../../delivery/application/state.ts";
+import { isRenameBetween } from "../../delivery/rename/former-names.ts";
+
+/** The new owner for each former one. A renamed application is the same owner, so its volumes are not handed over. */
+export function findRenamedOwners(before: World, after: World, touched: readonly string[]): ReadonlyMap<string, string> {
+  return new Map(
+    touched.flatMap((id) => {
+      const old = before.get(services, id);
+      const next = after.get(services, id);
+      if (old === undefined || next === undefined || !isRenameBetween(old, next)) return [];
+      return [[applicationOwner(old.row.application), applicationOwner(next.row.application)] as const];
+    }),
+  );
+}
+
+/** For a service or job `id` that starts empty while another has the volume `insteadOf`: how its file would keep the data. */
+export function adviseRename(before: World, after: World, id: string, insteadOf: string): Pick<VolumeAtStake, "renameHint"> {
+  const volume = before.get(volumes, insteadOf);
+  const old = volume && scopedNameOf(before, findUser(before, volume, shortNameOf(after, id)) ?? "");
+  const next = scopedNameOf(after, id);
+  if (old === undefined || next === undefined || old.id === id) return {};
+  const fullName = fullNameOf(after, id);
+  if (before.get(services, old.id)?.row.formerNames?.includes(fullName) === true)
+    return { renameHint: `${fullName} has been renamed to ${fullNameOf(before, old.id)}, so write that name in the file` };
+  // The application may be renamed by this very change.
+  const isSameApplication = [old, scopedNameOf(after, old.id)].some((each) => each?.application === next.application);
+  const keys = [
+    ...(isSameApplication ? [] : [`renamed_from = "${old.application}" at the top of the blueprint`]),
+    ...(old.name === next.name ? [] : [`renamed_from = "${old.name}" in ${next.name}`]),
+  ];
+  return keys.length === 0 ? {} : { renameHint: `if this is a rename, write ${keys.join(", and ")}` };
+}
+
+/** The id of the volume's writer. Of the users of an application's volume, the one with this name is preferred. */
+function findUser(world: World, volume: Volume, name: string): string | undefined {
+  const { keptFor, shortName } = volume.row;
+  if (keptFor === undefined || shortName === undefined) return writerOf(volume);
+  const users = membersOf(world, keptFor).filter(({ spec }) => applicationVolumeIds(spec.template).includes(volume.id));
+  return (users.find(({ id }) => shortNameOf(world, id) === name) ?? users[0])?.id;
+}

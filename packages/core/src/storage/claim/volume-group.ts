@@ -1,0 +1,154 @@
+/**
+ * The instances that must share a node, because they mount the same local volumes of their application
+ * (docs/internals/storage/application-volumes.md). Such a *group* is closed: a member's other local volumes belong to it, and so do their users.
+ *
+ * The group is read from what the application heads for, and not from the workloads that exist. A job that runs before a release is placed
+ * while that service has no workload yet.
+ */
+import { services } from "../../delivery/application/state.ts";
+import { deploymentsOf } from "../../delivery/deployment/state.ts";
+import { isForward } from "../../delivery/deployment/transitions.ts";
+import type { World } from "../../kernel/world.ts";
+import { asMigrated, volumes, type Volume } from "../volume/state.ts";
+import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
+import { needsIn } from "../../workloads/secret/needs.ts";
+import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
+import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { entryFor, isReader, isShared, roomFor, storageKey, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { mismatch, type Candidate } from "../../workloads/placement/eligibility.ts";
+import { reservationIn } from "../../workloads/capacity/ledger.ts";
+
+type Entry = Template["volumes"][number];
+
+/** A service or a job. Its `id` is also that of its workload. */
+export interface Member {
+  readonly id: string;
+  readonly spec: WorkloadSpec;
+  readonly instances: number;
+}
+
+export interface Group {
+  readonly members: readonly Member[];
+  /** The members' local volumes by id, also those that do not exist yet. Each entry has the storage that its volume has now. */
+  readonly volumes: ReadonlyMap<string, Entry>;
+}
+
+/** The application's services and jobs, each with the spec that it is to run. */
+export function membersOf(world: World, application: string): readonly Member[] {
+  const ofServices = world.by(services, "application", application).flatMap(({ id, row }) => {
+    const candidate = deploymentsOf(world, id, "open").find((each) => isForward(each.row.state))?.row.release;
+    const release = row.restored ?? candidate ?? row.stable;
+    return row.removing || release === null ? [] : { id, spec: release.spec, instances: row.total };
+  });
+  const ofJobs = world.by(workloads, "application", application).flatMap(({ id, row }) => {
+    const spec = row.staged === undefined ? row.spec : row.staged.spec;
+    return spec === null || isRemoved(row.wanted) ? [] : { id, spec, instances: spec.replicas };
+  });
+  return [...ofServices, ...ofJobs];
+}
+
+export const hasReleaseOnTrial = (world: World, { members }: Group): boolean =>
+  members.some(({ id }) => deploymentsOf(world, id, "open").some(({ row }) => isForward(row.state)));
+
+/** The group that has one of these volumes. It has no members if none mounts them. */
+export function findGroup(world: World, application: string, volumeIds: readonly string[]): Group {
+  const others = new Map(membersOf(world, application).map((member) => [member, localVolumesOf(world, member)]));
+  const members: Member[] = [];
+  const found = new Map<string, Entry>();
+  const reached = new Set(volumeIds);
+  // The loop also visits what it adds to the set.
+  for (const id of reached) {
+    for (const [member, own] of others) {
+      if (!own.has(id)) continue;
+      others.delete(member);
+      members.push(member);
+      for (const [ownId, entry] of own) {
+        found.set(ownId, entry);
+        reached.add(ownId);
+      }
+    }
+  }
+  return { members, volumes: found };
+}
+
+/** Empty unless the member mounts a local volume of the application, since only that ties all its instances to one node. */
+function localVolumesOf(world: World, { id: workload, spec, instances }: Member): ReadonlyMap<string, Entry> {
+  const local = new Map<string, Entry>();
+  if (spec.template.volumes.every(({ ofApplication }) => ofApplication === undefined)) return local;
+  for (const declared of spec.template.volumes.filter((entry) => !isReader(entry))) {
+    const slots = declared.ofApplication === undefined ? instances : 1;
+    for (let slot = 0; slot < slots; slot++) {
+      const id = volumeIdOf(workload, String(slot), declared);
+      const entry = asMigrated(declared, world.get(volumes, id)?.row);
+      if (!isShared(entry.driver)) local.set(id, entry);
+    }
+  }
+  return [...local.values()].some(({ ofApplication }) => ofApplication !== undefined) ? local : new Map();
+}
+
+/** The group's volumes that exist. */
+export const volumesOfGroup = (world: World, group: Group): readonly Volume[] =>
+  [...group.volumes.keys()].flatMap((id) => world.get(volumes, id) ?? []);
+
+/** The local volumes with data that the member's spec names as its own, also those of slots above its number of instances. */
+export function ownVolumesOf(world: World, { id: workload, spec }: Member): readonly Volume[] {
+  const ownEntries = spec.template.volumes.filter(({ ofApplication }) => ofApplication === undefined);
+  return world
+    .by(volumes, "workload", workload)
+    .filter(({ row }) => row.wanted === "kept" && row.used && !isShared(row.driver))
+    .filter(({ id }) => entryFor(workload, ownEntries, id) !== undefined);
+}
+
+/** The room of all instances, without their volumes. Jobs take turns as a rule, so only the one with the most memory counts. */
+export function roomOfMembers(world: World, { members }: Group): Reservation {
+  const roomOf = ({ spec, instances }: Member): Reservation => {
+    const one = reservationIn(world, spec.template);
+    return Array.from({ length: instances }).reduce<Reservation>((sum) => plus(sum, one), noReservation);
+  };
+  const ofServices = members.filter(({ spec }) => spec.type !== "job").map(roomOf);
+  const ofJobs = members.filter(({ spec }) => spec.type === "job").map(roomOf);
+  const largestJob = ofJobs.toSorted((a, b) => b.memoryBytes - a.memoryBytes).slice(0, 1);
+  return [...ofServices, ...largestJob].reduce((sum, room) => plus(sum, room), noReservation);
+}
+
+/** The room of all instances and volumes, for a group that has no node yet. */
+export const roomOfGroup = (world: World, group: Group): Reservation =>
+  [...group.volumes.values()].reduce((sum, entry) => plus(sum, roomFor(entry, entry.sizeBytes)), roomOfMembers(world, group));
+
+/** What the node must provide. The specs may still name drivers that their volumes have left, so the drivers come from the volumes. */
+export function needsOfGroup(world: World, group: Group): readonly string[] {
+  const ofSpecs = group.members.flatMap(({ id, spec }) => needsIn(world, spec, id)).filter((need) => !need.startsWith("driver:"));
+  const entries = group.members.flatMap(({ id, spec }) =>
+    spec.template.volumes.map((entry) => asMigrated(entry, world.get(volumes, volumeIdOf(id, "0", entry))?.row)),
+  );
+  return [...new Set([...ofSpecs, ...entries.map((entry) => `driver:${storageKey(entry)}`)])];
+}
+
+/** The node's ports that the members take, such as "80/tcp". */
+export const portsOfGroup = ({ members }: Pick<Group, "members">): readonly string[] =>
+  members.flatMap(({ spec }) => fixedPortKeys(spec.template.ports));
+
+/** The first member whose constraints the node does not meet, with the kind of constraint. */
+export function findMismatch({ members }: Pick<Group, "members">, node: Candidate) {
+  for (const member of members) {
+    const reason = mismatch(node, member.spec.constraints);
+    if (reason !== null) return { member, reason };
+  }
+  return undefined;
+}
+
+/** Why these users of one local volume could never run on one node, or null. */
+export function whyNotOnOneNode(members: readonly Member[]): string | null {
+  for (const member of members.filter(({ instances }) => instances > 1)) {
+    if (member.spec.spread?.strict === true) return `the instances of ${member.id} have a strict spread`;
+    const [port] = portsOfGroup({ members: [member] });
+    if (port !== undefined) return `each instance of ${member.id} needs the fixed port ${port}`;
+  }
+  const ports = portsOfGroup({ members });
+  const twice = ports.find((port, at) => ports.indexOf(port) < at);
+  if (twice !== undefined) return `two of them need the fixed port ${twice}`;
+  const pools = [...new Set(members.map(({ spec }) => spec.constraints.pool))];
+  return pools.length > 1 ? `they are in the pools ${pools.join(" and ")}` : null;
+}

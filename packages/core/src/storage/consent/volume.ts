@@ -1,0 +1,92 @@
+/** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
+import { supports } from "../../cluster/cluster/state.ts";
+import { volumesOn } from "../../cluster/member/removal-risks.ts";
+import { services } from "../../delivery/application/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { shortNameField, shortNameOf } from "../../workloads/names/names.ts";
+import { usersOfVolume } from "../failover/volume-failover.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { catalogOf } from "../backup/state.ts";
+import { isCurrent, peersOf } from "../drbd/state.ts";
+import { VolumeKeptFor } from "../volume/events.ts";
+import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
+import { usedBytesOf } from "../volume/usage.ts";
+import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
+import { typableVolumeNames } from "../../workloads/names/resolve.ts";
+
+export const applicationOwner = (name: string): string => `application ${name}`;
+export const workloadOwner = (name: string): string => `workload ${name}`;
+
+/** Whose data it is. Null for a standalone volume without a user, and where its application has gone without a record. */
+export function ownerOfVolume(world: World, volume: Volume): string | null {
+  if (volume.row.keptFor !== undefined) return applicationOwner(volume.row.keptFor);
+  const writer = writerOf(volume);
+  if (writer === "") return null;
+  const spec = world.get(workloads, writer)?.row.spec;
+  if (spec?.application !== undefined) return applicationOwner(spec.application);
+  if (spec?.service === undefined) return workloadOwner(writer);
+  const application = world.get(services, spec.service)?.row.application;
+  return application === undefined ? null : applicationOwner(application);
+}
+
+/** For the entry that removes a service, whose row is the last to say which application its volumes are of. */
+export function recordOwner(world: World, service: string, application: string): readonly DomainEvent[] {
+  if (!supports(world, "dataProtection")) return [];
+  // A volume with another application's record is an earlier one's, which this service has never used.
+  const own = world.by(volumes, "workload", service).filter(({ row }) => (row.keptFor ?? application) === application);
+  const name = shortNameField(service, shortNameOf(world, service));
+  return own.map(({ id }) => VolumeKeptFor.of(id, { application, ...name }));
+}
+
+export type NameVolume = ReturnType<typeof typableVolumeNames>;
+
+export function nameOfStake(nameVolume: NameVolume, id: string): Pick<VolumeAtStake, "fullName"> {
+  const fullName = nameVolume(id);
+  return fullName === id ? {} : { fullName };
+}
+
+/** A volume that no instance has run with holds no data, and so needs no consent. Callers with many volumes share one `nameVolume`. */
+export function describeVolume(
+  world: World,
+  volume: Volume,
+  effect: VolumeEffect,
+  nameVolume = typableVolumeNames(world),
+): VolumeAtStake {
+  const { id, row } = volume;
+  return {
+    volume: id,
+    ...nameOfStake(nameVolume, id),
+    effect,
+    needsConsent: row.used,
+    node: row.node === unbound ? null : row.node,
+    sizeBytes: row.sizeBytes,
+    usedBytes: usedBytesOf(world, volume),
+    lastBackupAt: catalogOf(world, id).backups.at(-1)?.at ?? null,
+    owner: ownerOfVolume(world, volume),
+  };
+}
+
+/**
+ * What is lost if this node's disk is given up: the volumes whose primary it is. A replica counts only while its primary is silent or
+ * behind, and a shared volume never. Only a current synchronous copy makes consent needless, since an asynchronous one lacks the newest writes.
+ */
+export function findStakesOfDisk(world: World, node: string): Stakes {
+  const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
+  const nameVolume = typableVolumeNames(world);
+  const atStake = held.map((volume): VolumeAtStake => {
+    const { replica } = volume.row;
+    const current = peersOf(volume.row).filter((copy) => isCurrent(world, copy));
+    const copiesOn = replica?.copy ? [replica.node] : current.map((copy) => copy.node);
+    const stake = describeVolume(world, volume, "deleted", nameVolume);
+    return { ...stake, needsConsent: stake.needsConsent && current.length === 0, ...(copiesOn.length > 0 && { copiesOn }) };
+  });
+  const users = atStake.flatMap(({ volume, needsConsent }) => (needsConsent ? usersOfVolume(world, volume) : []));
+  const names = [...new Set(users.map(({ row }) => row.workload))];
+  const lastCopies = volumesOn(world, node)
+    .flatMap((id) => world.get(volumes, id) ?? [])
+    .filter(({ row }) => row.node !== node)
+    .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node }));
+  return { volumes: [...atStake, ...lastCopies], serving: names.map((name) => ({ name, stops: true, routes: [] })) };
+}

@@ -1,0 +1,127 @@
+/** Refuses a spec that could never work with the volumes that exist. storage/claim/volume-claims.ts has the terms and the later checks. */
+import { supports } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { exactSizeText } from "../../kernel/text/parse-amount.ts";
+import type { World } from "../../kernel/world.ts";
+import { whyNoDisks } from "../placement/disks.ts";
+import { asMigrated, volumes, type Volume } from "../../storage/volume/state.ts";
+import { isReader, isShared, slotOf, volumeIdOf } from "../spec/storage.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
+import { hasVolumeSettings, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
+import { workloads } from "./state.ts";
+import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
+import { isRemoved } from "./transitions.ts";
+
+export type Entry = Template["volumes"][number];
+
+/** Why the spec cannot be declared, or null. */
+export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
+  const attachmentConflict = attachmentRefusal(world, workload, spec);
+  if (attachmentConflict !== null) return attachmentConflict;
+  if (hasVolumeSettings(spec.template) && !supports(world, "volumeSettings"))
+    return refuseVolumeSettings("these settings of volumes");
+  // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
+  const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
+  for (const name of names) {
+    const refusal = nameRefusal(world, workload, spec, name);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** A standalone volume that is attached to one of the workload's machines must be detached before the spec names it, or cannot take it. */
+function attachmentRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
+  for (const { id, row } of world.by(volumes, "user", workload)) {
+    if (row.attachedTo === undefined) continue;
+    const isNamedBySpec = spec.template.volumes.some(({ volume }) => volume === id);
+    // `whyNoDisks` refuses, among others, a spec that is no service, or no virtual machine under QEMU.
+    const why = isNamedBySpec ? "names it too" : whyNoDisks(spec, row.driver);
+    if (why === null) continue;
+    return reject(
+      "conflict",
+      `${id} is attached to ${row.attachedTo}, and the new spec ${why}`,
+      `first: aether volume detach ${id}`,
+    );
+  }
+  return null;
+}
+
+/** The part of the volume's id before the first dot. `from` is NAME or NAME.SLOT. */
+const claimedName = (workload: string, entry: Entry): string => volumeIdOf(workload, "0", entry).split(".", 1).join();
+
+/** The workload and all volumes of one name have one tenant. Each of these volumes that the spec has an entry for must fit that entry. */
+function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: string): Rejection | null {
+  const namesake = world.get(workloads, name)?.row.spec;
+  const namedVolumes = world.by(volumes, "name", name);
+  const hasForeignWorkload = namesake !== undefined && namesake.tenant !== spec.tenant;
+  const hasForeignVolume = namedVolumes.some(({ row }) => row.tenant !== (spec.tenant ?? null));
+  if (hasForeignWorkload || hasForeignVolume) return reject("conflict", `the name ${name} is taken`, "choose another");
+  for (const volume of namedVolumes) {
+    const entry = spec.template.volumes.find((each) => volumeIdOf(workload, slotOf(volume.id), each) === volume.id);
+    if (entry === undefined) continue;
+    const refusal =
+      ownershipRefusal(world, workload, volume, entry) ??
+      storageRefusal(volume, entry) ??
+      sizeRefusal(world, volume, entry) ??
+      migratedRefusal(volume, entry, spec);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** While services mount an application's volume, only the service that has handed it over can name it as its own, as after a rollback. */
+function ownershipRefusal(world: World, workload: string, volume: Volume, entry: Entry): Rejection | null {
+  if (volume.row.shortName === undefined || entry.ofApplication !== undefined || isReader(entry)) return null;
+  const users = mountingWorkloads(world, volume.id).filter(({ row }) => !isRemoved(row.wanted));
+  if (users.length === 0 || users.some(({ id }) => id === workload)) return null;
+  const message = `${volume.id} is the volume ${volumeFullName(world, volume.id)} now`;
+  return reject("conflict", message, "declare it in [[volumes]] at the top of that blueprint, or choose another name");
+}
+
+function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
+  const mismatch = storageMismatch(volume, entry);
+  if (mismatch === null) return null;
+  if (isReader(entry)) return reject("conflict", mismatch, "name the same driver and location");
+  const locationFlag = entry.location === undefined ? "" : ` --location ${entry.location}`;
+  return reject("conflict", mismatch, `first: aether volume migrate ${volume.id} --driver ${entry.driver}${locationFlag}`);
+}
+
+/** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored. */
+function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection | null {
+  if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
+  if (entry.sizeBytes < row.sizeBytes) {
+    const hint = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
+    return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
+  }
+  if (row.drbd !== undefined)
+    return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
+  return supports(world, "volumeSettings") ? null : refuseVolumeSettings("volumes that grow");
+}
+
+/** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */
+function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
+  const namesFormerStorage = asMigrated(entry, row) !== entry;
+  if (!namesFormerStorage || isReader(entry)) return null;
+  const why = whyUnsuitedTo(row.driver, entry, spec);
+  if (why === null) return null;
+  return reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
+}
+
+/** DRBD and shared storage both need a singleton that can move, so no daemon and no `stay`. */
+function whyUnsuitedTo(driver: string, entry: Entry, spec: WorkloadSpec): string | null {
+  if (driver === "drbd") return whyNotDrbd(spec, entry);
+  if (entry.replication !== undefined) return "a replica needs its driver in the file";
+  return isShared(driver) ? whyNotShared(spec) : null;
+}
+
+/** How the entry's driver or location differs from the volume's, or null. Mount options may differ. */
+export function storageMismatch({ id, row }: Volume, entry: Entry): string | null {
+  const { driver, location } = asMigrated(entry, row);
+  if (row.driver !== driver) return `${id} has the driver ${row.driver}, and the spec names another`;
+  if (row.location === location) return null;
+  const presentLocation = row.location === undefined ? "no location" : `the location ${row.location}`;
+  return `${id} has ${presentLocation}, which cannot change in the file`;
+}
+
+const refuseVolumeSettings = (what: string): Rejection =>
+  reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
