@@ -23,6 +23,8 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["core/src/new-domain/one.ts", "value", "../kernel/world.ts", "is no domain"],
   ["core/src/metal/a/decide.ts", "value", "../b/decide.ts", "metal/a → metal/b → metal/a"],
   ["core/src/metal/b/decide.ts", "value", "../a/decide.ts", "metal/b → metal/a → metal/b"],
+  ["core/src/metal/c/view.ts", "value", "./view-key.ts", "Dependency cycle"],
+  ["core/src/metal/c/view-key.ts", "type", "./view.ts", "Dependency cycle"],
   ["core/src/kernel/world.ts", "value", "@aether/store/internal/a/one", "may not import packages/store"],
   ["node/src/aetherd.ts", "value", "./daemon/main.ts"],
   ["node/src/daemon/main.ts", "value", "./run.ts"],
@@ -94,11 +96,20 @@ function write(path: string, text: string): void {
 
 beforeAll(() => {
   for (const [file, kind, specifier] of files) write(`packages/${file}`, kinds[kind].replace("%", `"${specifier}"`));
-  const ours = JSON.parse(readFileSync(join(import.meta.dirname, "../../.oxlintrc.json"), "utf8")) as { rules: object };
+  const ours = JSON.parse(readFileSync(join(import.meta.dirname, "../../.oxlintrc.json"), "utf8")) as {
+    rules: object;
+    overrides: object;
+  };
   const rules = Object.fromEntries(Object.entries(ours.rules).filter(([name]) => name.startsWith("aether/")));
   write(
     "lint.json",
-    JSON.stringify({ jsPlugins: [join(import.meta.dirname, "aether.js")], categories: { correctness: "off" }, rules }),
+    JSON.stringify({
+      plugins: ["import"],
+      overrides: ours.overrides,
+      jsPlugins: [join(import.meta.dirname, "aether.js")],
+      categories: { correctness: "off" },
+      rules,
+    }),
   );
   const oxlint = join(import.meta.dirname, "../../node_modules/oxlint/bin/oxlint");
   const { stdout } = spawnSync(process.execPath, [oxlint, "-c", "lint.json", "-f", "json", "packages"], {

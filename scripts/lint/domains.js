@@ -23,8 +23,8 @@ export const domainOrder = {
   cli: ["base", ...domains, "cluster"],
 };
 
-/** What any noun may import of any other. These files hold data and no rules, so they close no circle of files. */
-export const isDeclaration = (path) => /^core\/src\/.*\/(state|events|commands|transitions)\.ts$/.test(path);
+/** What any noun may import of any other. These files hold data and no rules. */
+export const isDeclaration = (path) => /^core\/src\/.*\/(row|state|events|commands|transitions)\.ts$/.test(path);
 
 /**
  * What must not be part of a circle, for a path such as "core/src/storage/volume/state.ts": in a package with domains the folder in its

@@ -168,3 +168,18 @@ export const environmentKeys = [
   { section: "azure", key: "subscription", variable: "AZURE_SUBSCRIPTION_ID" },
   { section: "azure", key: "resource_group", variable: "AZURE_RESOURCE_GROUP" },
 ] as const;
+
+/** The settings of the pool's machines. Members, and agents of a pool that the file lacks, have those of `[cloud]`. */
+export function settingsOfPool(settings: CloudSettings, name: string | undefined): CloudSettings {
+  const pool = settings.pools?.find((each) => each.name === name);
+  if (pool === undefined) return settings;
+  // The members' fallback types may be too small for a pool with a type of its own.
+  const hasOwnTypes = pool.instance_type !== undefined || pool.other_instance_types.length > 0;
+  return {
+    ...settings,
+    instanceType: pool.instance_type ?? settings.instanceType,
+    otherInstanceTypes: hasOwnTypes ? pool.other_instance_types : settings.otherInstanceTypes,
+    spot: pool.spot ?? settings.spot,
+    ...(pool.disk_size !== undefined && { diskGiB: parseDiskGiB(pool.disk_size) }),
+  };
+}

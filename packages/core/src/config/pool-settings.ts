@@ -1,26 +1,10 @@
 /** `[[pools]]`: the agents whose machines differ from the members', and the form of that section in the log. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { parseDiskGiB, pools } from "./cloud-sections.ts";
-import type { CloudSettings } from "./cloud-settings.ts";
+import { pools } from "./cloud-sections.ts";
 
 export type MachinePool = typeof pools.Type;
 type Stored = Readonly<Record<string, string | boolean | readonly string[]>>;
-
-/** The settings of the pool's machines. Members, and agents of a pool that the file lacks, have those of `[cloud]`. */
-export function settingsOfPool(settings: CloudSettings, name: string | undefined): CloudSettings {
-  const pool = settings.pools?.find((each) => each.name === name);
-  if (pool === undefined) return settings;
-  // The members' fallback types may be too small for a pool with a type of its own.
-  const hasOwnTypes = pool.instance_type !== undefined || pool.other_instance_types.length > 0;
-  return {
-    ...settings,
-    instanceType: pool.instance_type ?? settings.instanceType,
-    otherInstanceTypes: hasOwnTypes ? pool.other_instance_types : settings.otherInstanceTypes,
-    spot: pool.spot ?? settings.spot,
-    ...(pool.disk_size !== undefined && { diskGiB: parseDiskGiB(pool.disk_size) }),
-  };
-}
 
 /** Keys "POOL.KEY", which are compared like those of any section. */
 export const storedPools = (list: readonly MachinePool[]): Stored =>

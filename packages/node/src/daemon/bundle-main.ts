@@ -1,7 +1,7 @@
 /** `aetherd bundle`: from the command line to a run of the launcher and its exit code. */
 import { readFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
-import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import type { SignerPolicy } from "@aether/core/internal/identity/signature/signer-policy";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { errnoOf } from "@aether/system/internal/durable-file";
 import { readSigners } from "../agent/bundles/launcher/admit.ts";

@@ -1,6 +1,7 @@
 /** OpenSSH's `allowed_signers`: ALLOWED SIGNERS in ssh-keygen(1). OpenSSH skips a line that it cannot read; here that is an error. */
 import { parsePublicKey } from "@aether/core/internal/identity/signature/public-key";
-import { signatureLimits, type Signer } from "@aether/core/internal/identity/signature/trust";
+import { signatureLimits } from "@aether/core/internal/identity/signature/trust";
+import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
 
 export interface LineFault {
   readonly line: number;

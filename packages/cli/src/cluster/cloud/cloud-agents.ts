@@ -1,7 +1,7 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
 import { zonesOf } from "@aether/cloud/internal/contract/machine";
 import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parseCloudSettings, type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { clientOf, type CloudInstanceAnswer } from "../../base/context/api.ts";
@@ -13,7 +13,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { vendorFailure } from "./cloud-scale.ts";
 import { costText, fetchEstimates, fetchExtras } from "./prices.ts";
-import { hasMachinePool, settingsOfPool } from "@aether/core/internal/config/pool-settings";
+import { hasMachinePool } from "@aether/core/internal/config/pool-settings";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { requireMachines } from "./machine-checks.ts";
 

@@ -2,8 +2,8 @@
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contract/preflight";
 import type { PreflightCheck } from "@aether/cloud/internal/contract/provider";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { settingsOfPool, spotWarning } from "@aether/core/internal/config/pool-settings";
+import { type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
+import { spotWarning } from "@aether/core/internal/config/pool-settings";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,6 +1,5 @@
 /** A node has one machine at a time. So the vendor is asked whether it sells the new one before the old one is deleted. */
-import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { settingsOfPool } from "@aether/core/internal/config/pool-settings";
+import { parseCloudSettings, type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import { clientOf, type Api, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { requireMachines } from "../cloud/machine-checks.ts";

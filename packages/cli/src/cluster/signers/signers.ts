@@ -1,7 +1,8 @@
 /** `aether cluster signer set`, `show` and `remove`. */
 import { parsePublicKey } from "@aether/core/internal/identity/signature/public-key";
 import { namespaces } from "@aether/core/internal/identity/signature/subject";
-import { countKeys, signatureLimits, type Signer } from "@aether/core/internal/identity/signature/trust";
+import { countKeys, signatureLimits } from "@aether/core/internal/identity/signature/trust";
+import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Answer } from "../../base/context/client-types.ts";
 import { withFeature } from "../../base/context/with-feature.ts";

@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
+import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/release-id";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
 import { bundleBytesMax, unpack } from "@aether/node/internal/cluster/upgrade/archive";
 import { hashFile } from "@aether/system/internal/hash-file";

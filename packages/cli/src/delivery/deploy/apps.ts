@@ -1,5 +1,5 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import { routeText } from "@aether/core/internal/delivery/routing/spec";
+import { routeText } from "@aether/core/internal/delivery/routing/plan";
 import { changeLines, poll } from "../../base/context/poll.ts";
 import { formatLastLines } from "../../base/placement/last-lines.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -3,7 +3,8 @@ import type { DeployPlan } from "@aether/core/internal/delivery/application/shap
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { guardTexts } from "@aether/core/internal/delivery/routing/guards";
-import { isHttp, routeText, type Route } from "@aether/core/internal/delivery/routing/spec";
+import { isHttp, routeText } from "@aether/core/internal/delivery/routing/plan";
+import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { previewText, unpinned, type Unpinned } from "../../workloads/workload/preview.ts";
 

@@ -1,6 +1,7 @@
 /** The settings of an entrance: the flags, else what it has, else the defaults of its kind of cluster. */
 import { isIP } from "node:net";
-import { defaultLimits, headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/internal/delivery/ingress/limits";
+import { defaultLimits } from "@aether/core/internal/delivery/ingress/limits";
+import { headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/internal/delivery/ingress/bounds";
 import { isNetwork, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";

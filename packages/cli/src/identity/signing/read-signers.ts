@@ -1,4 +1,4 @@
-import type { Signer } from "@aether/core/internal/identity/signature/trust";
+import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
 import { parseAllowedSigners } from "@aether/node/internal/host/allowed-signers";
 import { usage } from "../../base/terminal/failure.ts";
 import { readLines } from "../../base/terminal/text-file.ts";

@@ -1,6 +1,6 @@
 /** Reads an image's manifest from the cluster, so that a person learns of a wrong artifact before a node does. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Change } from "@aether/core/internal/metal/fleet-file/plan";
+import type { Change } from "@aether/core/internal/metal/fleet-file/change";
 import type { HostDeployment } from "@aether/core/internal/metal/objects/host-deployment";
 import { manifestBytesOf, notASystem, parseManifest } from "@aether/core/internal/metal/system-artifact/manifest";
 import type { RolloutPlanAnswer } from "@aether/core/internal/maintenance/rollout/show";

@@ -1,6 +1,6 @@
 /** A plan's changes, key by key. */
 import { kinds, objectText } from "@aether/core/internal/metal/fleet-file/kinds";
-import type { Change } from "@aether/core/internal/metal/fleet-file/plan";
+import type { Change } from "@aether/core/internal/metal/fleet-file/change";
 import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { printable } from "../../base/terminal/printable.ts";
 

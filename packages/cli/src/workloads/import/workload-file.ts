@@ -1,6 +1,6 @@
 /** The workload file for a foreign machine, and what a person should know of it. */
 import { hash } from "node:crypto";
-import { furtherNicsMax } from "@aether/core/internal/workloads/spec/network";
+import { furtherNicsMax } from "@aether/core/internal/workloads/spec/bounds";
 import { stringify } from "smol-toml";
 import { cannotImport, type ForeignMachine, type ForeignNic } from "./machine.ts";
 

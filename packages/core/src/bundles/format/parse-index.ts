@@ -1,5 +1,5 @@
 /** Reads `index.json`. That happens before its signature is checked, so everything in it is limited. */
-import { releaseIdPattern } from "../../cluster/upgrade/versions.ts";
+import { releaseIdPattern } from "../../cluster/upgrade/release-id.ts";
 import { isRecord, jsonFault, parseJson } from "../../kernel/json.ts";
 import { blobOf, componentKinds, roleIndexFormat, type RoleIndex } from "./role-index.ts";
 import {

@@ -1,5 +1,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
-import type { OwnView } from "./view.ts";
+import type { Profile } from "../../kernel/labels.ts";
+import type { Duty } from "../member/transitions.ts";
+import type { Report } from "./events.ts";
 
 export const agentsInView = viewKey<OwnView>("agent");
 
@@ -12,3 +14,18 @@ export interface NodeAddresses {
 }
 
 export const nodeAddressesInBroadcast = viewKey<NodeAddresses>("agent");
+
+export interface OwnView extends Profile {
+  readonly duty: Duty;
+  /** Whether it may run work. When false, the agent stops all that runs. */
+  readonly carries: boolean;
+  /** Index of the entry that ordered the duty. */
+  readonly since: number;
+  /** The boot that gets the lease. */
+  readonly boot: string | null;
+  /** From level 6 on. `handover`: the previous boot may still run work. `shared`: a second machine runs with this agent's key. */
+  readonly handover?: true;
+  readonly shared?: true;
+  /** As the cluster has recorded it. A fence may rely on it. */
+  readonly watchdog?: Report["watchdog"];
+}

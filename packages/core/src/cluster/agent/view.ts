@@ -1,27 +1,10 @@
 /** What an agent is told of itself. */
 import { levelSupports } from "../../kernel/features.ts";
-import type { Profile } from "../../kernel/labels.ts";
 import type { NounView } from "../../kernel/view.ts";
-import type { Duty } from "../member/transitions.ts";
 import { ReportAgent } from "./commands.ts";
 import type { Report } from "./events.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
-import { agentsInView, type NodeAddresses } from "./view-key.ts";
-
-export interface OwnView extends Profile {
-  readonly duty: Duty;
-  /** Whether it may run work. When false, the agent stops all that runs. */
-  readonly carries: boolean;
-  /** Index of the entry that ordered the duty. */
-  readonly since: number;
-  /** The boot that gets the lease. */
-  readonly boot: string | null;
-  /** From level 6 on. `handover`: the previous boot may still run work. `shared`: a second machine runs with this agent's key. */
-  readonly handover?: true;
-  readonly shared?: true;
-  /** As the cluster has recorded it. A fence may rely on it. */
-  readonly watchdog?: Report["watchdog"];
-}
+import { agentsInView, type NodeAddresses, type OwnView } from "./view-key.ts";
 
 export const nameShared = "name-shared";
 export const isNameShared = (state: Report | undefined): boolean =>

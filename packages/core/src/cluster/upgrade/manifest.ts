@@ -1,7 +1,7 @@
 /** Reads `release.json` of a bundle. Without a Schema, because agents read it too. */
 import { isCount, isRecord, parseJson } from "../../kernel/json.ts";
 import type { AetherRelease } from "./release.ts";
-import { isReleaseId } from "./versions.ts";
+import { isReleaseId } from "./release-id.ts";
 
 /** Null when the text is no manifest. Fields of later releases are ignored. */
 export function parseAetherRelease(json: string): AetherRelease | null {

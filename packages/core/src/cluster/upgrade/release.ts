@@ -1,7 +1,7 @@
 /** A release: one build of aetherd with the Node it runs on. The format is in docs/internals/cluster/upgrades.md. */
 import * as Schema from "effect/Schema";
 import { MemberId, text } from "../../kernel/fields.ts";
-import { releaseIdPattern } from "./versions.ts";
+import { releaseIdPattern } from "./release-id.ts";
 
 /** Also the name of a folder. */
 export const ReleaseId = Schema.String.check(

@@ -1,10 +1,6 @@
 /** How releases are named and ordered, and which clusters they can run. */
 import type { AetherRelease } from "./release.ts";
 
-export const releaseIdPattern = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,40})?(?:\+[0-9a-f]{12})?$/;
-
-export const isReleaseId = (value: unknown): value is string => typeof value === "string" && releaseIdPattern.test(value);
-
 /** The size limit of one request that carries a part of a bundle to a member. */
 export const bundlePartBytesMax = 1024 * 1024;
 /** How long every member must have run before the leader raises the feature level by itself. Until then an upgrade can be undone. */

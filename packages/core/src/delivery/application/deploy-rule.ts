@@ -22,15 +22,23 @@ import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { chooseCheckRoute, withCheckRoute } from "../release/check-route.ts";
 import type { DeclaredJob } from "../release/job.ts";
-import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
+import {
+  deploymentId,
+  inPlaceReason,
+  isSameContent,
+  runsTheSame,
+  workloadName,
+  type Content,
+  type DeclaredService,
+  type ServiceRelease,
+} from "../release/release.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
-import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
 import { stepsFault, type Rollout } from "../release/rollout.ts";
 import { listReleaseControls, routePortFault } from "../release/route-ports.ts";
 import { levelRefusal, routesRefusal } from "../routing/change.ts";
 import { cloudTlsRequestRefusal } from "../routing/cloud-tls.ts";
 import { pathFault } from "../routing/path.ts";
-import { isHttp } from "../routing/spec.ts";
+import { isHttp } from "../routing/plan.ts";
 import { routings } from "../routing/state.ts";
 import { declareRefusal, usedNameRefusal } from "../../workloads/workload/declare.ts";
 import { routeGrantRefusal } from "../../workloads/tenant/grants.ts";

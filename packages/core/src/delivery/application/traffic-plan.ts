@@ -6,17 +6,8 @@ import { whole } from "../release/rollout.ts";
 import { needsHttps, portOfRoute } from "../release/route-ports.ts";
 import { withGuardsOf } from "../routing/guards.ts";
 import { servingInstances } from "../routing/instances.ts";
-import { sideHeader } from "../routing/plan.ts";
-import {
-  defaultDrain,
-  isHttp,
-  routeText,
-  type Instance,
-  type Route,
-  type Routing,
-  type Rule,
-  type Target,
-} from "../routing/spec.ts";
+import { sideHeader, defaultDrain, isHttp, routeText } from "../routing/plan.ts";
+import type { Instance, Route, Routing, Rule, Target } from "../routing/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isStoppedIn, newestReady, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";

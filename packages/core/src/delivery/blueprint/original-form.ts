@@ -1,7 +1,7 @@
 /** The blueprint format of the original Aether: `id`, `[[slices]]` and times in fixed units. It is translated to today's form, key by key. */
 import type { Path } from "../../config/toml/positions.ts";
 import { isTable } from "../../config/toml/file.ts";
-import type { SpecFault } from "../../workloads/spec/rules.ts";
+import type { SpecFault } from "../../workloads/spec/fault.ts";
 
 type Table = Record<string, unknown>;
 

@@ -5,7 +5,7 @@ import type { CopyDeclaration } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { jobsMax } from "../release/job.ts";
 import type { Strategy } from "../release/rollout.ts";
-import { routeText } from "../routing/spec.ts";
+import { routeText } from "../routing/plan.ts";
 import { WorkloadReader, type FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { declareCopy, readCopyNames, type CopyNames } from "./copy.ts";

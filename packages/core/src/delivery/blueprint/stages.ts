@@ -2,7 +2,7 @@
 import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { isTable } from "../../config/toml/file.ts";
-import type { SpecFault } from "../../workloads/spec/rules.ts";
+import type { SpecFault } from "../../workloads/spec/fault.ts";
 
 type Table = Record<string, unknown>;
 

@@ -16,7 +16,7 @@ import type { World } from "../../kernel/world.ts";
 import type { DeployApplication } from "../application/commands.ts";
 import { services, type ServiceRow } from "../application/state.ts";
 import type { DeclaredJob } from "../release/job.ts";
-import { routeText } from "../routing/spec.ts";
+import { routeText } from "../routing/plan.ts";
 import { everyAnswer } from "./commands.ts";
 import { ServiceOriginSet } from "./events.ts";
 import { generatedSecretsRefusal } from "./generated-secrets.ts";

@@ -3,7 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
-import { anyHost, isHttp } from "../routing/spec.ts";
+import { anyHost, isHttp } from "../routing/plan.ts";
 import type { sharedKinds } from "./commands.ts";
 import type { Copy, Part } from "./parts.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";

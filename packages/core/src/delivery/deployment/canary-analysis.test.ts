@@ -1,6 +1,7 @@
 /** The rule's error rates, by seeded rollouts of a canary of 5, 25 and 50 % whose service normally fails 0.3 % of its requests. */
 import { describe, expect, it } from "vitest";
-import { addTraffic, latencyBucket, noTraffic, type Traffic } from "../routing/traffic.ts";
+import { addTraffic, latencyBucket, noTraffic } from "../routing/traffic.ts";
+import type { Traffic } from "../routing/traffic-shape.ts";
 import { evaluateCandidate, poissonTail } from "./canary-analysis.ts";
 
 const limits = { minRequests: 50, maxErrorRate: 100, maxLatencyMs: null };

@@ -2,7 +2,8 @@
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
-import { latencyBoundsMs, latencyQuantileMs, type Traffic } from "../routing/traffic.ts";
+import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
+import type { Traffic } from "../routing/traffic-shape.ts";
 
 export const Counts = Schema.Struct({
   requests: Index,

@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Index, text } from "../../kernel/fields.ts";
 import { DeploymentId } from "../release/release.ts";
-import { Traffic } from "../routing/traffic.ts";
+import { Traffic } from "../routing/traffic-shape.ts";
 import { Readings } from "./events.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: DeploymentId } as const;

@@ -3,7 +3,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, listOf, NodeName, text } from "../../kernel/fields.ts";
 import { DeploymentId, ServiceRelease, ReleaseNumber } from "../release/release.ts";
 import { Rollout, stepsMax } from "../release/rollout.ts";
-import { sidesMax } from "../routing/spec.ts";
+import { sidesMax } from "../routing/bounds.ts";
 import { SideReading } from "../routing/traffic.ts";
 import { Judgement } from "./canary-analysis.ts";
 import { states, triggers, waitReasons } from "./transitions.ts";

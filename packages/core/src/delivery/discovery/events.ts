@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { HostName } from "../../workloads/spec/container.ts";
 import { PeerGroup } from "../../workloads/spec/keys/container.ts";
-import { rolesMax } from "../../workloads/spec/roles.ts";
+import { rolesMax } from "../../workloads/spec/bounds.ts";
 import { Ipv4, Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 

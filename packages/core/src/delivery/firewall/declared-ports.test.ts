@@ -9,7 +9,7 @@ import { WorkloadDeclared } from "../../workloads/workload/events.ts";
 import { EntranceOpened } from "../ingress/events.ts";
 import { defaultSettings } from "../ingress/settings.ts";
 import { RoutingSet } from "../routing/events.ts";
-import { defaultDrain } from "../routing/spec.ts";
+import { defaultDrain } from "../routing/plan.ts";
 import { balancerPorts, firewallPorts } from "./declared-ports.ts";
 import { anywhere } from "./open-port.ts";
 

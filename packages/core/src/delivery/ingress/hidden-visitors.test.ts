@@ -9,7 +9,7 @@ import { ServiceRestored } from "../application/events.ts";
 import { serviceBackup } from "../application/restore.ts";
 import { releaseOf, rolloutOf } from "../release/testing/releases.ts";
 import { SetRouting, SetRoutingMaintenance } from "../routing/commands.ts";
-import { defaultDrain } from "../routing/spec.ts";
+import { defaultDrain } from "../routing/plan.ts";
 import { OpenEntrance } from "./commands.ts";
 import { entrance } from "./entrance.ts";
 import { defaultSettings } from "./settings.ts";

@@ -14,9 +14,6 @@ export const defaultLimits = {
 export type Limits = Readonly<typeof defaultLimits>;
 
 export const headerLinesMax = 256;
-export const headerBytesRange = [4_096, 262_144] as const;
-export const limitMsRange = [100, 7 * 86_400_000] as const;
-export const trustedProxiesMax = 64;
 
 export const limitsOf = ({ limits }: Pick<EntranceSettings, "limits">): Limits => ({ ...defaultLimits, ...limits });
 

@@ -7,7 +7,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { AlertBench, minutes } from "../../monitoring/alert-evaluation/testing/alert-bench.ts";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { routeAddresses } from "../routing/addresses.ts";
-import { anyHost } from "../routing/spec.ts";
+import { anyHost } from "../routing/plan.ts";
 import { EntranceOpened, EntranceReported } from "./events.ts";
 import { shownEntrances } from "./routes.ts";
 import { defaultSettings } from "./settings.ts";

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { parseAddress } from "../../kernel/address.ts";
 import { between, listOf, matching, text } from "../../kernel/fields.ts";
-import { headerBytesRange, limitMsRange, trustedProxiesMax } from "./limits.ts";
+import { headerBytesRange, limitMsRange, trustedProxiesMax } from "./bounds.ts";
 
 const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 

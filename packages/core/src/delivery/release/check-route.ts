@@ -2,7 +2,7 @@
  * The route that a release's HTTP checks imitate. The leader fixes it when it makes the release, and no comparison with a blueprint
  * sees it: neither an upgrade nor a changed route may replace instances, or change the checks of those that run.
  */
-import { isHttp } from "../routing/spec.ts";
+import { isHttp } from "../routing/plan.ts";
 import { listChecks, portOfCheck } from "../../workloads/spec/checks.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import type { Content } from "./release.ts";

@@ -25,7 +25,7 @@ import { renameFaults } from "./faults.ts";
 import { findRenamedAway, movedSecretRefusal } from "./former-names.ts";
 import { noRename, renameApplication, renamePart, type Application, type Rename } from "./plan.ts";
 import { renameLevelRefusal } from "./rules.ts";
-import { routeText } from "../routing/spec.ts";
+import { routeText } from "../routing/plan.ts";
 
 type Deploy = typeof DeployApplication.Type;
 

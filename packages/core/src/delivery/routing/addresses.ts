@@ -2,7 +2,8 @@
 import { entrances, liveEntrances } from "../ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasCloudTls } from "./features.ts";
-import { anyHost, isHttp, type Route } from "./spec.ts";
+import { anyHost, isHttp } from "./plan.ts";
+import type { Route } from "./spec.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { balancerHostOf } from "../ingress/public-hosts.ts";
 

@@ -8,7 +8,8 @@ import { cloudCertificates, cloudCertificatesMax, tenantCertificatesMax } from "
 import { distrustsItsBalancer, isIpAddress, trustReason } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { cloudTlsKey, hasCloudTls } from "./features.ts";
-import { isHttp, routeText, type HttpRoute, type Route, type Routing } from "./spec.ts";
+import { isHttp, routeText } from "./plan.ts";
+import type { HttpRoute, Route, Routing } from "./spec.ts";
 import { routings } from "./state.ts";
 
 /** ACM puts a certificate's first name into its common name, which RFC 5280 limits. */

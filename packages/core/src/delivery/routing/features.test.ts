@@ -7,7 +7,8 @@ import { defaultSettings, type EntranceSettings } from "../ingress/settings.ts";
 import type { Command } from "../../kernel/command.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { SetRouting } from "./commands.ts";
-import { defaultDrain, type HttpRoute } from "./spec.ts";
+import { defaultDrain } from "./plan.ts";
+import type { HttpRoute } from "./spec.ts";
 
 let bench: RulesBench;
 let sequence = 0;

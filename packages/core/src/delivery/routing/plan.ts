@@ -1,10 +1,7 @@
 /** What a routing means for one request. Every proxy follows it. It loads no Schema, so agents and proxies stay small. */
 import type { HttpRoute, Route, Routing, Rule } from "./spec.ts";
+import { wholeWeight } from "./bounds.ts";
 
-/** Weights add up to this. */
-export const wholeWeight = 10_000;
-export const sidesMax = 8;
-export const drainingMax = 2_000;
 export const anyHost = "*";
 export const visitorCookie = "aether_id";
 /** With the value `stable` or `candidate` it chooses a request's side. */

@@ -12,8 +12,8 @@ import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-ben
 import { agents } from "../../cluster/agent/state.ts";
 import { SetRouting } from "./commands.ts";
 import { entrancesBehind, isConfirmed, isDrained } from "./confirmation.ts";
-import { planTrafficSplit } from "./plan.ts";
-import { defaultDrain, type Route, type Routing } from "./spec.ts";
+import { planTrafficSplit, defaultDrain } from "./plan.ts";
+import type { Route, Routing } from "./spec.ts";
 import { latencyQuantileMs, noTraffic, TrafficMeter } from "./traffic.ts";
 
 let bench: RulesBench;

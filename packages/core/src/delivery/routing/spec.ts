@@ -3,9 +3,7 @@ import * as Schema from "effect/Schema";
 import { IpAddress, Network, Port } from "../ingress/settings.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
-import { anyHost, defaultDrain, drainingMax, isHttp, routeText, sidesMax, wholeWeight } from "./plan.ts";
-
-export { anyHost, defaultDrain, isHttp, routeText, sidesMax, wholeWeight };
+import { drainingMax, sidesMax, wholeWeight } from "./bounds.ts";
 
 export const instancesMax = 1_000;
 export const pathCharsMax = 200;

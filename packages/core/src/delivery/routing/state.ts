@@ -5,8 +5,8 @@ import type { Table } from "../../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
 import { hasCloudTls, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
 import { pageBytesOf, passwordPathsOf } from "./guards.ts";
-import { wildcardOver } from "./plan.ts";
-import { isHttp, type Maintenance, type Routing, type RoutingReport } from "./spec.ts";
+import { wildcardOver, isHttp } from "./plan.ts";
+import type { Maintenance, Routing, RoutingReport } from "./spec.ts";
 
 export interface RoutingRow {
   /** From 1; it grows by one with each change. */

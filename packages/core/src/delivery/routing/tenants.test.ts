@@ -4,7 +4,8 @@ import { parseAddress } from "../../kernel/address.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
 import { readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { SetRouting } from "./commands.ts";
-import { defaultDrain, type Route } from "./spec.ts";
+import { defaultDrain } from "./plan.ts";
+import type { Route } from "./spec.ts";
 
 let bench: RulesBench;
 const routed = (id: string, tenant: string | null, ...routes: Route[]) =>

@@ -1,26 +1,12 @@
 /** What the proxies count, and how the leader reads it. None of it is in the log. */
 import * as Schema from "effect/Schema";
-import { Index, listOf, text } from "../../kernel/fields.ts";
-import { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic } from "./counters.ts";
+import { text } from "../../kernel/fields.ts";
+import { addTraffic, noTraffic, trafficTopic } from "./counters.ts";
+import { latencyBoundsMs, latencyBucket } from "./latency.ts";
 import { RoutingId, SideName } from "./spec.ts";
+import { Traffic } from "./traffic-shape.ts";
 
 export { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic };
-
-export const Traffic = Schema.Struct({
-  /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
-  requests: Index,
-  /** Those of them with a status from 500 on, or that no instance took. Not 4xx, and not clients that gave up. */
-  errors: Index,
-  latency: listOf(Index, latencyBoundsMs.length + 1),
-  /** At this moment. Websockets and TCP connections are in flight while they are open. */
-  inFlight: Index,
-  queued: Index,
-  /** Requests that ended without an instance's answer: the client gave up, or the proxy answered. Feature level 6. */
-  unanswered: Schema.optionalKey(Index),
-  /** At this moment: requests whose answer has not begun. Feature level 6. */
-  waiting: Schema.optionalKey(Index),
-});
-export type Traffic = typeof Traffic.Type;
 
 /** One entrance's counters for one side. They start at 0 whenever `series` changes, for example after a restart of the proxy. */
 export const SideReading = Schema.Struct({ routing: RoutingId, side: SideName, series: text(64), ...Traffic.fields });

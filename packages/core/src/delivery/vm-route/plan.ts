@@ -4,7 +4,9 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isServing, placements } from "../../workloads/placement/state.ts";
 import { removeRouting, setRouting } from "../routing/change.ts";
-import { defaultDrain, wholeWeight, type Instance, type Routing } from "../routing/spec.ts";
+import { defaultDrain } from "../routing/plan.ts";
+import { wholeWeight } from "../routing/bounds.ts";
+import type { Instance, Routing } from "../routing/spec.ts";
 import type { VmRoute } from "./events.ts";
 import { routingPrefix, vmRoutes } from "./state.ts";
 

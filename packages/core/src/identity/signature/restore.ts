@@ -6,7 +6,8 @@ import { tooManySubjects } from "./decide.ts";
 import * as events from "./events.ts";
 import { endorsements, signersId } from "./state.ts";
 import { subjectId } from "./subject.ts";
-import { signatureLimits, type Endorsement, type SignerPolicy } from "./trust.ts";
+import { signatureLimits } from "./trust.ts";
+import type { Endorsement, SignerPolicy } from "./signer-policy.ts";
 
 export const signersBackup: BackupCodec<SignerPolicy> = {
   folder: "signers",

@@ -2,7 +2,8 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { SignatureEvent } from "./events.ts";
-import type { Endorsement, SentTrust, SignerPolicy, Trust } from "./trust.ts";
+import type { Endorsement, SignerPolicy } from "./signer-policy.ts";
+import type { SentTrust, Trust } from "./trust.ts";
 
 /** The id of the only row of `signerPolicies`. */
 export const signersId = "current";

@@ -1,7 +1,8 @@
 import { expect, it, vi } from "vitest";
 import { subjectId, systemSubject, type Subject } from "./subject.ts";
 import { makeKey } from "./testing/keys.ts";
-import { noSigners, trustInSent, verifyTrust, type Signer } from "./trust.ts";
+import { noSigners, trustInSent, verifyTrust } from "./trust.ts";
+import type { Signer } from "./signer-policy.ts";
 
 const ada = makeKey("ada");
 const bob = makeKey("bob");

@@ -6,34 +6,10 @@ import { compareVersions } from "../../cluster/upgrade/versions.ts";
 import { parseSignature, type SshSignature } from "./sshsig.ts";
 import { statementOf, subjectId, subjectText, type Subject } from "./subject.ts";
 import { signaturesInView, signersInView } from "./view-key.ts";
+import type { Signer, SignerPolicy, Endorsement } from "./signer-policy.ts";
 
 /** These are limited because every agent's view holds the signers and all signatures. `signatures` is the limit for one subject. */
 export const signatureLimits = { signers: 64, threshold: 8, signatures: 8, subjects: 200 } as const;
-
-/** A line of `allowed_signers`. Times are Unix milliseconds. */
-export interface Signer {
-  readonly principals: string;
-  /** `TYPE BASE64`. */
-  readonly key: string;
-  /** A pattern list of ssh_config(5). Without it: all. */
-  readonly namespaces?: string;
-  readonly validAfter?: number;
-  readonly validBefore?: number;
-}
-
-export interface SignerPolicy {
-  readonly signers: readonly Signer[];
-  /** How many different keys must have signed. */
-  readonly threshold: number;
-}
-
-/** What the cluster holds for one subject. */
-export interface Endorsement {
-  readonly subject: Subject;
-  readonly signatures: readonly string[];
-  /** The admin who let it run without signatures. */
-  readonly exemptedBy?: string;
-}
 
 /** From a member's world, an agent's view or an installer's plan. */
 export interface Trust {

@@ -2,13 +2,7 @@
 import type { NounView } from "../../kernel/view.ts";
 import { ReportNodeReboot } from "./commands.ts";
 import type { NodeRebootRow } from "./state.ts";
-import { rebootsInView } from "./view-key.ts";
-
-export interface RebootView {
-  readonly reboot: string;
-  /** The boot that is to end now. Null: the agent only says whether it could. */
-  readonly boot: string | null;
-}
+import { rebootsInView, type RebootView } from "./view-key.ts";
 
 export const nodeRebootView: NounView<NodeRebootRow, RebootView> = {
   key: rebootsInView,

@@ -11,7 +11,8 @@ import { PoolRemoved, PoolSet, type Pool } from "../../workloads/pool/events.ts"
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { ApplyFleet } from "./commands.ts";
 import { specsIn, type FleetSpec } from "./kinds.ts";
-import { planFleet, type Change } from "./plan.ts";
+import { planFleet } from "./plan.ts";
+import type { Change } from "./change.ts";
 import { requestRollouts } from "./rollouts.ts";
 
 export const checkFeatureLevel = (world: World): Rejection | null =>

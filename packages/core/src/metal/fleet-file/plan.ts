@@ -25,14 +25,7 @@ import {
 } from "./kinds.ts";
 import { inUseFault, newFaults, takenAddresses } from "./references.ts";
 import { rolloutWarnings } from "./rollouts.ts";
-
-export interface Change {
-  readonly kind: Kind;
-  readonly name: string;
-  /** Null: it is new, or is removed. When both are the same, only the consent is recorded again. */
-  readonly before: object | null;
-  readonly after: object | null;
-}
+import type { Change } from "./change.ts";
 
 export interface FleetPlan {
   /**

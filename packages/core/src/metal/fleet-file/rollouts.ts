@@ -11,7 +11,7 @@ import { byPrecedence, revisionOf, rollouts, selects } from "../../maintenance/r
 import { poolAmong } from "../../workloads/pool/state.ts";
 import type { HostDeployment } from "../objects/host-deployment.ts";
 import { specsIn, type FleetSpec } from "./kinds.ts";
-import type { Change } from "./plan.ts";
+import type { Change } from "./change.ts";
 
 const changedDeployments = (world: World, changes: readonly Change[]) =>
   !supports(world, "rollouts")

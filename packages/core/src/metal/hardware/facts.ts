@@ -1,15 +1,6 @@
 /** Plain functions on inventories. Without Schemas, so that the installer and agents load them quickly. */
 import type { Disk, MachineInventory } from "./inventory.ts";
-
-export const inventoryLimits = {
-  factChars: 128,
-  pathChars: 256,
-  disks: 128,
-  nics: 64,
-  cpuFlags: 512,
-  signatures: 16,
-  addresses: 16,
-} as const;
+import { inventoryLimits } from "./inventory-limits.ts";
 
 /** Makes any text fit for an inventory: one trimmed line without control characters. */
 export const factText = (raw: string, charsMax: number = inventoryLimits.factChars): string =>

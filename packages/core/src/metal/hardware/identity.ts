@@ -1,5 +1,6 @@
 /** What tells one machine, or one disk, from another. Values that vendors leave in thousands of boards tell nothing. */
-import { factText, inventoryLimits } from "./facts.ts";
+import { factText } from "./facts.ts";
+import { inventoryLimits } from "./inventory-limits.ts";
 import type { Disk, MachineIdentity } from "./inventory.ts";
 
 /** From the values as the hardware gives them. It also cleans an identity that a machine has sent. */

@@ -1,7 +1,7 @@
 /** What a machine says of its own hardware. Its texts are untrusted. An empty text means that the hardware does not tell. */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching } from "../../kernel/fields.ts";
-import { inventoryLimits } from "./facts.ts";
+import { inventoryLimits } from "./inventory-limits.ts";
 
 const line = (charsMax: number) =>
   matching(

@@ -1,10 +1,6 @@
 /** What agents are told and asked of log sinks. They load this file, so it has no Schema. */
-import { viewKey } from "../../kernel/view-key.ts";
-import type { LogSinkRow } from "./state.ts";
 
 export const logSinksMax = 4;
-
-export const logSinksInView = viewKey<LogSinkRow>("log-sink");
 
 /** The agent sends a line of its own to a sink, and answers whether the sink took it. */
 export const logSinkCheckTopic = "log-sink-check";

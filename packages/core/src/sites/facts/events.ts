@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text } from "../../kernel/fields.ts";
-import { factLimits, toolHealths } from "./protocol.ts";
+import { factLimits, toolHealths } from "./bounds.ts";
 
 const Name = text(factLimits.nameChars);
 /** A state in the kernel's own spelling. A newer kernel may have more of them, so they are not listed. */

@@ -4,21 +4,8 @@ import type { DrbdDevice, DrbdPeer, Unknown } from "./events.ts";
 
 export const factsInView = viewKey<{ readonly contact: number }>("node-facts");
 
-export const factLimits = {
-  bonds: 32,
-  ports: 32,
-  devices: 128,
-  peers: 31,
-  tools: 8,
-  nameChars: 128,
-  stateChars: 40,
-  whyChars: 200,
-};
-
 /** An agent reports a reading that is older than this as unknown. */
 export const freshMs = 30_000;
-
-export const toolHealths = ["healthy", "busy", "failed"] as const;
 
 /** The question whose answer is a {@link FactSamples}. */
 export const factsTopic = "facts";

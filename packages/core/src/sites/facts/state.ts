@@ -3,7 +3,8 @@ import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { DrbdDevice, Facts, FactsEvent } from "./events.ts";
-import { factLimits, isUnknown, peerKey } from "./protocol.ts";
+import { factLimits } from "./bounds.ts";
+import { isUnknown, peerKey } from "./protocol.ts";
 
 export interface FactsRow {
   /** What a report must quote to count. */

@@ -9,7 +9,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deploymentsOf } from "../../delivery/deployment/state.ts";
 import { isForward } from "../../delivery/deployment/transitions.ts";
-import { routeText } from "../../delivery/routing/spec.ts";
+import { routeText } from "../../delivery/routing/plan.ts";
 import { routings } from "../../delivery/routing/state.ts";
 
 export interface Claim {

@@ -1,7 +1,8 @@
 /** The tables that a fleet file has besides those for machines. Their keys are the flags of the commands that set the same things. */
 import * as Schema from "effect/Schema";
 import { withoutUndefined } from "../../config/toml/defaults.ts";
-import { defaultLimits, headerBytesRange, limitMsRange } from "../../delivery/ingress/limits.ts";
+import { defaultLimits } from "../../delivery/ingress/limits.ts";
+import { headerBytesRange, limitMsRange } from "../../delivery/ingress/bounds.ts";
 import { defaultSettings, EntranceSettings, VirtualAddress } from "../../delivery/ingress/settings.ts";
 import { entrancesMax } from "../../delivery/ingress/state.ts";
 import { FenceLevel, fenceLevelsMax, httpsAccess } from "../../fencing/levels/levels.ts";
@@ -20,8 +21,8 @@ import {
   truth,
   whole,
   word,
+  type Value,
 } from "../../metal/objects/keys.ts";
-import type { Value } from "../../metal/objects/keys.ts";
 import { Policy, portRangeText, type Tenant } from "../../workloads/tenant/events.ts";
 import { defaultPolicy } from "../../workloads/tenant/policy.ts";
 import { withOwnLimits, type FencingSpec } from "../object/kinds.ts";

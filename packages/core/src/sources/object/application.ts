@@ -12,7 +12,7 @@ import { withCheckRoute } from "../../delivery/release/check-route.ts";
 import type { DeclaredJob } from "../../delivery/release/job.ts";
 import { serviceOf, type ServiceRelease } from "../../delivery/release/release.ts";
 import { setRouting } from "../../delivery/routing/change.ts";
-import { routeText } from "../../delivery/routing/spec.ts";
+import { routeText } from "../../delivery/routing/plan.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";

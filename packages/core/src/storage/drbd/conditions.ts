@@ -1,7 +1,8 @@
 /** What can be wrong with a volume's DRBD copies. */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { volumes, type VolumeRow } from "../volume/state.ts";
+import { volumes } from "../volume/state.ts";
+import type { VolumeRow } from "../volume/row.ts";
 import { isPrimaryOff } from "./review.ts";
 import { isCurrent, needsResync, peersOf, whyDegraded } from "./state.ts";
 

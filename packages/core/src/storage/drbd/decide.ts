@@ -23,7 +23,8 @@ import { RemoveVolumeCopy, ResyncVolumeCopy, ReviewDrbd } from "./commands.ts";
 import { DrbdCopyMarked, DrbdCopyRemoved, DrbdCopyReported, DrbdHandoverAbandoned, DrbdHandoverOrdered } from "./events.ts";
 import type { DrbdReport } from "./order.ts";
 import { hasLeft, isPresent, isPrimaryOff, reviewDrbd } from "./review.ts";
-import { copyOn, isCurrent, reportOf, type DrbdCopy } from "./state.ts";
+import { copyOn, isCurrent, reportOf } from "./state.ts";
+import type { DrbdCopy } from "../volume/row.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** A copy other than the primary's, with its volume. */

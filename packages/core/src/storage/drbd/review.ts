@@ -41,10 +41,11 @@ import { findRival } from "../failover/volume-rival.ts";
 import { slotOf } from "../../workloads/spec/storage.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { volumeJobs } from "../job/state.ts";
-import { writerOf, type Volume, type VolumeRow } from "../volume/state.ts";
+import { writerOf, type Volume } from "../volume/state.ts";
+import type { VolumeRow, DrbdCopy, DrbdSet } from "../volume/row.ts";
 import * as events from "./events.ts";
 import { isAwaited, type CopyState, type LinkReport } from "./order.ts";
-import { copyOn, isCurrent, isLastCurrent, linkTo, peersOf, reportOf, type DrbdCopy, type DrbdSet } from "./state.ts";
+import { copyOn, isCurrent, isLastCurrent, linkTo, peersOf, reportOf } from "./state.ts";
 
 type Events = readonly DomainEvent[];
 /** The primary is to let go of the volume, for the node `to`. `isChosen`: a person has ordered that, and not the cluster. */

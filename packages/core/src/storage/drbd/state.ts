@@ -2,21 +2,10 @@
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
-import type { Stamp } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import type { VolumeRow } from "../volume/state.ts";
+import type { VolumeRow, DrbdCopy, DrbdSet } from "../volume/row.ts";
 import type { DrbdEvent } from "./events.ts";
-import type { CopyOrder, CopyState, DrbdOrder, DrbdReport } from "./order.ts";
-
-export interface DrbdCopy extends CopyOrder {
-  /** Of its node's agent. Another host of that name does not have the data. */
-  readonly incarnation: number;
-  readonly report: { readonly stamp: Stamp; readonly state: DrbdReport } | null;
-}
-
-export interface DrbdSet extends DrbdOrder {
-  readonly copies: readonly DrbdCopy[];
-}
+import type { CopyState, DrbdReport } from "./order.ts";
 
 export const copyOn = ({ drbd }: VolumeRow, node: string): DrbdCopy | undefined =>
   drbd?.copies.find((copy) => copy.node === node);

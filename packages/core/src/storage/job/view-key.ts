@@ -1,4 +1,16 @@
 import { viewKey } from "../../kernel/view-key.ts";
-import type { JobOrder } from "./view.ts";
+import type { VolumeJobRow } from "./state.ts";
 
 export const jobsInView = viewKey<JobOrder>("volume-job");
+
+/** A job as its node's view has it, under "volume-job/ID". */
+export type JobOrder = NonNullable<VolumeJobRow["order"]> &
+  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm" | "set"> & {
+    /** The cluster's time when the job was ordered. */
+    readonly at: number;
+    readonly scheduled?: true;
+    /** Of a verification: the id of the backup that a job has reported last. Level 7. */
+    readonly lastBackup?: string;
+    /** Of an application's volume: "shop/db.0.data" or "shop/uploads". Unlike its id, that is the same in every cluster. Level 7. */
+    readonly fullName?: string;
+  };

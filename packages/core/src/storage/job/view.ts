@@ -5,19 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { needsBackupTools, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
-import { jobsInView } from "./view-key.ts";
-
-/** A job as its node's view has it, under "volume-job/ID". */
-export type JobOrder = NonNullable<VolumeJobRow["order"]> &
-  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm" | "set"> & {
-    /** The cluster's time when the job was ordered. */
-    readonly at: number;
-    readonly scheduled?: true;
-    /** Of a verification: the id of the backup that a job has reported last. Level 7. */
-    readonly lastBackup?: string;
-    /** Of an application's volume: "shop/db.0.data" or "shop/uploads". Unlike its id, that is the same in every cluster. Level 7. */
-    readonly fullName?: string;
-  };
+import { jobsInView, type JobOrder } from "./view-key.ts";
 
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,

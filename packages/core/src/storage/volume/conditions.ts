@@ -4,7 +4,8 @@ import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { promotionRefusal } from "../failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
-import { volumes, type VolumeRow } from "./state.ts";
+import { volumes } from "./state.ts";
+import type { VolumeRow } from "./row.ts";
 
 const volumesAt = (world: World, node: string): readonly string[] => [
   ...world.by(volumes, "node", node).map(({ id }) => id),

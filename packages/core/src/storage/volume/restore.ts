@@ -6,8 +6,13 @@ import { levelFor } from "../../kernel/features.ts";
 import { NodeName } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
-import { Binding, InstanceName, Location, VolumeAdopted, VolumeAttachOrdered, VolumeBound } from "./events.ts";
 import {
+  Binding,
+  InstanceName,
+  Location,
+  VolumeAdopted,
+  VolumeAttachOrdered,
+  VolumeBound,
   Origin,
   VolumeCreated,
   VolumeKeptFor,
@@ -18,7 +23,8 @@ import {
   VolumeRebound,
   VolumeUsed,
 } from "./events.ts";
-import { unbound, unreplicated, type VolumeRow } from "./state.ts";
+import { unbound, unreplicated } from "./state.ts";
+import type { VolumeRow } from "./row.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
 const Desired = Schema.Struct({

@@ -6,7 +6,8 @@ import type { World } from "../../kernel/world.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { fullnessOf } from "./fullness.ts";
-import { volumes, type Volume, type VolumeRow } from "./state.ts";
+import { volumes, type Volume } from "./state.ts";
+import type { VolumeRow } from "./row.ts";
 import { workloadsOfVolume, volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */

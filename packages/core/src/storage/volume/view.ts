@@ -2,7 +2,7 @@ import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportVolume } from "./commands.ts";
 import type { Holders, VolumeOrder } from "./order.ts";
-import type { VolumeRow } from "./state.ts";
+import type { VolumeRow } from "./row.ts";
 import { storageOf } from "../../workloads/spec/storage.ts";
 import { volumesInView } from "./view-key.ts";
 

@@ -7,7 +7,7 @@ import { pluggedDisksMax } from "./machine-record.ts";
 import { ContainerImage, Digest, Name, ReloadSignal, Resources, VolumeStorage, WorkloadType } from "../spec/spec.ts";
 import { peersMax } from "../spec/peers.ts";
 import { LastLines, peerHookFields, PlacementReport } from "./report.ts";
-import { furtherNicsMax } from "../spec/network.ts";
+import { furtherNicsMax } from "../spec/bounds.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
 
 const first = { v: 1, level: 3 } as const;

@@ -1,7 +1,7 @@
 /** What a node says of a placement. */
 import * as Schema from "effect/Schema";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
-import { rolesMax } from "../spec/roles.ts";
+import { rolesMax } from "../spec/bounds.ts";
 import { Name } from "../spec/spec.ts";
 import { lastLinesLimits } from "./last-lines.ts";
 import { pluggedDisksMax, recordLimits } from "./machine-record.ts";

@@ -1,7 +1,7 @@
 /** The rules of a backup policy that span fields. Paths name the keys of the file's `[backup]`. */
 import { parseSecretReference } from "../../config/references.ts";
 import { backendOf, type BackupPolicy, type Repository } from "./backup.ts";
-import type { SpecFault } from "./rules.ts";
+import type { SpecFault } from "./fault.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 

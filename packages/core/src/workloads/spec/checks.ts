@@ -1,6 +1,6 @@
 /** A template's two checks: `health` restarts an instance that fails it, and `readiness` only ends its traffic. */
 import { checkOfRole } from "./roles.ts";
-import type { SpecFault } from "./rules.ts";
+import type { SpecFault } from "./fault.ts";
 import type { Template } from "./spec.ts";
 
 export type Check = NonNullable<Template["health"]>;

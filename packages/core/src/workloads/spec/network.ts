@@ -36,9 +36,6 @@ export function* networkFaults({ type, replicas, service, template: { vm, ports,
   }
 }
 
-/** With the first, a machine has eight. */
-export const furtherNicsMax = 7;
-
 /** The rules of `mac` and of the MAC addresses in `[[nics]]`. */
 export function* macFaults({ type, replicas, service, template: { vm } }: WorkloadSpec): Iterable<Fault> {
   if (vm?.mac !== undefined && vm.network !== undefined)

@@ -8,9 +8,6 @@ export type Role = NonNullable<Template["roles"]>[number];
 
 /** At most one instance gets the connections of this role. */
 export const primaryRole = "primary";
-export const rolesMax = 4;
-/** Every agent is sent the checks of all roles. */
-export const rolePathCharsMax = 200;
 /** A caller's node must see a failover within 2 s, so the times are no keys. */
 export const roleCheckMs = { interval: 500, timeout: 1_000 };
 

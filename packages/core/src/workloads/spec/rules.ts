@@ -8,7 +8,6 @@
  * In this file a machine is a virtual machine.
  */
 import { parseSecretReference } from "../../config/references.ts";
-import type { Fault } from "../../config/toml/file.ts";
 import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, listChecks } from "./checks.ts";
 import { containerFaults } from "./container-rules.ts";
@@ -25,9 +24,8 @@ import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
 import { limitFaults } from "./limits.ts";
+import type { SpecFault } from "./fault.ts";
 
-/** Its `path` is of a field of the stored spec. */
-export type SpecFault = Fault;
 type Faults = Iterable<SpecFault>;
 
 /** A need is a capability that a node must have. A bid names those that its node lacks, of a whole batch, and must fit into one frame. */

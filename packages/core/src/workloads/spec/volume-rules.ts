@@ -11,7 +11,7 @@
  */
 import { firmwarePath } from "./firmware.ts";
 import { isPortable } from "./lease.ts";
-import type { SpecFault } from "./rules.ts";
+import type { SpecFault } from "./fault.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { hasManyVolumes, isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
 

@@ -1,8 +1,7 @@
 /** The agent's view: how frames change it, and what the agent itself reads in it. */
 import { isDeepStrictEqual } from "node:util";
 import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
-import type { OwnView } from "@aether/core/internal/cluster/agent/view";
-import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";
+import { type OwnView, agentsInView } from "@aether/core/internal/cluster/agent/view-key";
 import { membersInView } from "@aether/core/internal/cluster/member/view-key";
 import { generationInView } from "@aether/core/internal/cluster/generation/view-key";
 import { addressScopeOf } from "@aether/core/internal/kernel/address-scope";

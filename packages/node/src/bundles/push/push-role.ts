@@ -4,7 +4,7 @@
  */
 import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { needsPassword } from "@aether/core/internal/bundles/node-role/password";
-import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import type { SignerPolicy } from "@aether/core/internal/identity/signature/signer-policy";
 import { formatSigners } from "../../agent/bundles/launcher/admit.ts";
 import { exitCodeOf, type LauncherEvent, type LauncherResult } from "../../agent/bundles/launcher/events.ts";
 import type { BundleSource } from "../../host/role-bundle/source.ts";

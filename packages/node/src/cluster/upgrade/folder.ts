@@ -3,7 +3,7 @@ import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { isReleaseId, releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
+import { isReleaseId, releaseIdPattern } from "@aether/core/internal/cluster/upgrade/release-id";
 import { isRecord } from "@aether/core/internal/kernel/json";
 import { readIfThere, writePrivateFile } from "@aether/system/internal/durable-file";
 import type { ProcessId } from "@aether/system/internal/process-table";

@@ -5,13 +5,8 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { compareVersions, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
-import {
-  noSigners,
-  trustInSent,
-  type Endorsement,
-  type SentTrust,
-  type Trust,
-} from "@aether/core/internal/identity/signature/trust";
+import { noSigners, trustInSent, type SentTrust, type Trust } from "@aether/core/internal/identity/signature/trust";
+import type { Endorsement } from "@aether/core/internal/identity/signature/signer-policy";
 import { openHttpClient, type HttpClient } from "../client/http-client.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ClientTlsOptions } from "../../base/pki/tls.ts";

@@ -4,7 +4,7 @@ import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/de
 import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
-import { sidesMax } from "@aether/core/internal/delivery/routing/spec";
+import { sidesMax } from "@aether/core/internal/delivery/routing/bounds";
 import type { TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";

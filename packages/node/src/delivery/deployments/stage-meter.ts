@@ -4,13 +4,8 @@ import type { Deployment } from "@aether/core/internal/delivery/deployment/state
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { serviceOf, workloadName } from "@aether/core/internal/delivery/release/release";
-import {
-  addTraffic,
-  noTraffic,
-  TrafficMeter,
-  type Traffic,
-  type TrafficReading,
-} from "@aether/core/internal/delivery/routing/traffic";
+import { addTraffic, noTraffic, TrafficMeter, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { readRelays } from "../routing/read-relays.ts";
 import { trafficReader } from "../routing/read-traffic.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";

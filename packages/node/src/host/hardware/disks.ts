@@ -1,6 +1,7 @@
 /** The disks of a machine, from sysfs, with the names and ids that udev would give them. */
 import { dirname, join } from "node:path";
-import { factText, inventoryLimits, tableSignature } from "@aether/core/internal/metal/hardware/facts";
+import { factText, tableSignature } from "@aether/core/internal/metal/hardware/facts";
+import { inventoryLimits } from "@aether/core/internal/metal/hardware/inventory-limits";
 import type { Disk, DiskContent } from "@aether/core/internal/metal/hardware/inventory";
 import { readContents, type DiskContents } from "./disk-contents.ts";
 import { bytesAt, factAt, namesIn, pciAddressIn, resolveLink } from "./sysfs.ts";

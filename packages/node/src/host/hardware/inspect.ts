@@ -1,7 +1,8 @@
 /** A machine's inventory, from sysfs and procfs. It only reads. Serial numbers and what the disks hold are readable for root alone. */
 import { machine, networkInterfaces } from "node:os";
 import { normaliseIdentity } from "@aether/core/internal/metal/hardware/identity";
-import { factText, inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
+import { factText } from "@aether/core/internal/metal/hardware/facts";
+import { inventoryLimits } from "@aether/core/internal/metal/hardware/inventory-limits";
 import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import { findNics, type Interfaces } from "./nics.ts";
 import { findDisks } from "./disks.ts";

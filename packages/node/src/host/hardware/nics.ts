@@ -2,7 +2,7 @@
 import type { networkInterfaces } from "node:os";
 import { basename, join } from "node:path";
 import { realMac } from "@aether/core/internal/metal/hardware/identity";
-import { inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
+import { inventoryLimits } from "@aether/core/internal/metal/hardware/inventory-limits";
 import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
 import { factAt, namesIn, pciAddressIn, resolveLink } from "./sysfs.ts";
 

@@ -1,5 +1,6 @@
 import { bundleNamespace } from "@aether/core/internal/bundles/format/parse-index";
-import { checkSignature, type Signer, type SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import { checkSignature } from "@aether/core/internal/identity/signature/trust";
+import type { Signer, SignerPolicy } from "@aether/core/internal/identity/signature/signer-policy";
 import type { BundleSource } from "./source.ts";
 
 type Signed = Pick<BundleSource, "index" | "indexBytes" | "signatures">;

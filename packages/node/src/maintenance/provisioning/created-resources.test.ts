@@ -6,7 +6,7 @@ import { EntranceOpened } from "@aether/core/internal/delivery/ingress/events";
 import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { RoutingSet } from "@aether/core/internal/delivery/routing/events";
-import { defaultDrain } from "@aether/core/internal/delivery/routing/spec";
+import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import { expect, it } from "vitest";
 import { createdResourceTasks } from "./created-resources.ts";
 import { cluster } from "./testing/fleet-world.ts";

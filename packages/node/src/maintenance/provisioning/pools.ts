@@ -2,8 +2,7 @@
 import { buildMachineSpec, sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import type { MachineSpec } from "@aether/cloud/internal/contract/provider";
 import { machinePoolOf } from "@aether/core/internal/cluster/agent/machine-pool";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { settingsOfPool } from "@aether/core/internal/config/pool-settings";
+import { type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Places } from "@aether/core/internal/maintenance/provisioning/zone-and-size";
 import type { Place } from "../../cluster/enrollment/joins.ts";

@@ -1,4 +1,5 @@
-import { addTraffic, latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";

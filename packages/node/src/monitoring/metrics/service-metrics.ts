@@ -1,6 +1,6 @@
 /** The metrics of services and instances (docs/guides/monitoring/service-metrics.md). */
-import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/counters";
-import type { Traffic } from "@aether/core/internal/delivery/routing/traffic";
+import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/latency";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { InstanceFigures, ServiceFigures } from "./service-usage.ts";
 import type { LabelledDistribution, Labels, Metric } from "@aether/core/internal/monitoring/metrics/text-format";
 

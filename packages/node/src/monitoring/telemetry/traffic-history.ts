@@ -7,8 +7,8 @@ import {
   noTraffic,
   TrafficMeter,
   type ReadTraffic,
-  type Traffic,
 } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
 import type { World } from "@aether/core/internal/kernel/world";
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";

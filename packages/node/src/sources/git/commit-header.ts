@@ -1,5 +1,6 @@
 /** A commit's subject, author and SSH signature: gitformat-signature(5). */
-import { checkSignature, type Signer } from "@aether/core/internal/identity/signature/trust";
+import { checkSignature } from "@aether/core/internal/identity/signature/trust";
+import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
 import type { Commit, Faults } from "@aether/core/internal/sources/git-source/events";
 
 const cut = (latin1: string): string => Buffer.from(latin1, "latin1").toString().slice(0, 200).toWellFormed().trim();

@@ -1,6 +1,5 @@
 /** A host's side of DRBD: the product's followers over the model, a volume's start, and snapshots that hold no data. */
-import { jobsInView } from "@aether/core/internal/storage/job/view-key";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import { jobsInView, type JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { Action, Device } from "@aether/node/internal/agent/storage/drbd/device";
 import { Followers } from "@aether/node/internal/agent/storage/drbd/followers";
 import { volumeIdsOf } from "@aether/node/internal/agent/workloads/tasks/view";

@@ -1,5 +1,6 @@
 import { RoutingMaintenanceSet, RoutingPasswordsChanged, RoutingRemoved, RoutingReported, RoutingSet } from "../events.ts";
-import { defaultDrain, type Routing } from "../spec.ts";
+import { defaultDrain } from "../plan.ts";
+import type { Routing } from "../spec.ts";
 
 export const canary: Routing = {
   tenant: null,

@@ -1,7 +1,8 @@
 /** Keys that sign as ssh-keygen does, without a process. sshsig.test.ts has ssh-keygen verify what they sign. */
 import { generateKeyPairSync, hash, sign } from "node:crypto";
 import { statementOf, subjectId, type Subject } from "../subject.ts";
-import type { Signer, Trust } from "../trust.ts";
+import type { Signer } from "../signer-policy.ts";
+import type { Trust } from "../trust.ts";
 import { wireStrings } from "../wire.ts";
 
 export interface TestKey {

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, text } from "../../../kernel/fields.ts";
-import { rolePathCharsMax, rolesMax } from "../roles.ts";
+import { rolePathCharsMax, rolesMax } from "../bounds.ts";
 import { field, free, optional, storedFields, type WorkloadKeys, type WorkloadSection } from "./declaration.ts";
 import { dayMs, Name, Path, Words } from "./stored-values.ts";
 import * as is from "./values.ts";

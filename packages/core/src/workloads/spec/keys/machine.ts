@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { listOf, matching, text } from "../../../kernel/fields.ts";
-import { furtherNicsMax } from "../network.ts";
+import { furtherNicsMax } from "../bounds.ts";
 import {
   field,
   free,

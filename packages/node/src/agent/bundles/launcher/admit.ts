@@ -1,6 +1,6 @@
 /** Whether a bundle may be used on this host: its signatures, and its place after the installed one. */
 import { formatSigner, parseAllowedSigners } from "../../../host/allowed-signers.ts";
-import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import type { SignerPolicy } from "@aether/core/internal/identity/signature/signer-policy";
 import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { verifyIndex } from "../../../host/role-bundle/trust.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { chmod } from "node:fs/promises";
 import type { BundleFile, ComponentKind } from "@aether/core/internal/bundles/format/role-index";
-import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import type { SignerPolicy } from "@aether/core/internal/identity/signature/signer-policy";
 import { jsonEqual } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { errnoOf, makeFolder } from "@aether/system/internal/durable-file";
@@ -10,8 +10,16 @@ import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { admitSignatures, admitSuccessor, keepSigners, nothingInstalled, readSigners, signersPath } from "./admit.ts";
 import type { LauncherHost } from "./component.ts";
 import { applyAll, findComponent, planAll, removableKinds, type Planners, type Work } from "./converge.ts";
-import { bundleText, LauncherFault, nameBundle } from "./events.ts";
-import type { BundleName, LauncherEvent, LauncherResult, PlannedStep, Verb } from "./events.ts";
+import {
+  bundleText,
+  LauncherFault,
+  nameBundle,
+  type BundleName,
+  type LauncherEvent,
+  type LauncherResult,
+  type PlannedStep,
+  type Verb,
+} from "./events.ts";
 import { fileInspector, programRunner } from "./host.ts";
 import { hideInputs, plainInputs, type Inputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";

@@ -1,6 +1,6 @@
 /** How both proxies keep a visitor on one side. They must agree: a visitor may come through any entrance. */
 import { hash } from "node:crypto";
-import { wholeWeight } from "@aether/core/internal/delivery/routing/plan";
+import { wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
 
 export const cookieAttributes = "Path=/; Max-Age=86400; HttpOnly; SameSite=Lax";
 

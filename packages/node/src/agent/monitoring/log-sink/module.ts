@@ -1,5 +1,6 @@
 /** Adds log sinks to an agent. Their code is loaded only in a cluster that has one. */
-import { logSinkCheckTopic, logSinksInView, type LogSinkCheckQuestion } from "@aether/core/internal/monitoring/log-sink/protocol";
+import { logSinkCheckTopic, type LogSinkCheckQuestion } from "@aether/core/internal/monitoring/log-sink/protocol";
+import { logSinksInView } from "@aether/core/internal/monitoring/log-sink/view-key";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { AgentModule } from "../../module-contract.ts";
 import type { LogShipper, Sinks } from "./shipper.ts";

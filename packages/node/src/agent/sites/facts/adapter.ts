@@ -9,7 +9,7 @@ import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { Tool } from "@aether/core/internal/sites/facts/events";
-import { factLimits, toolHealths } from "@aether/core/internal/sites/facts/protocol";
+import { factLimits, toolHealths } from "@aether/core/internal/sites/facts/bounds";
 import { runToEnd } from "@aether/system/internal/run-to-end";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 

@@ -1,7 +1,8 @@
 /** Keeps a node's facts current. It is loaded only on a node that has some. */
 import { join } from "node:path";
 import type { Bond, Facts, Tool } from "@aether/core/internal/sites/facts/events";
-import { factLimits, isUnknown, type FactSamples } from "@aether/core/internal/sites/facts/protocol";
+import { factLimits } from "@aether/core/internal/sites/facts/bounds";
+import { isUnknown, type FactSamples } from "@aether/core/internal/sites/facts/protocol";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { readBonds } from "../../../host/bonds.ts";
 import type { DrbdState } from "../../../host/drbd.ts";

@@ -1,6 +1,7 @@
 /** One thing that is read again and again, and is unknown when its newest reading has failed or is old. */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { factLimits, freshMs } from "@aether/core/internal/sites/facts/protocol";
+import { factLimits } from "@aether/core/internal/sites/facts/bounds";
+import { freshMs } from "@aether/core/internal/sites/facts/protocol";
 
 export type Reading<T> = { readonly value: T; readonly ageMs: number } | { readonly unknown: string };
 

@@ -6,7 +6,7 @@ import { buffer, text } from "node:stream/consumers";
 import { parseBackupPath, type BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readTar } from "../../../host/tar.ts";

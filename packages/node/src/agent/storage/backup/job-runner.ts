@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/storage/job/limits";
 import type { CaptureStep, JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";

@@ -1,6 +1,6 @@
 /** What the steps of one job are given. */
 import type { CaptureStep, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { AgentFolder } from "../../folder.ts";
 import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
 import type { DataNotes } from "../drivers/data-notes.ts";

@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { JobReport, type JobTask, type Outcome } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import * as Schema from "effect/Schema";

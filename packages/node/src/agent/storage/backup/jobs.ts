@@ -2,8 +2,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JobReport } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
-import { jobsInView } from "@aether/core/internal/storage/job/view-key";
+import { type JobOrder, jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";

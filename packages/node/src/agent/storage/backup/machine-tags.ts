@@ -1,6 +1,6 @@
 /** Which volumes a snapshot of restic is a backup of. That of a whole machine counts for each disk (docs/internals/storage/machine-backups.md). */
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { hostOf } from "./job.ts";
 import type { Stored } from "./restic-output.ts";
 

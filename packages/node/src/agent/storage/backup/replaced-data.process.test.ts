@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { has } from "../../workloads/runtime/vm/testing/guests.ts";

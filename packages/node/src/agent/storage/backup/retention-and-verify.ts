@@ -1,6 +1,6 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
 import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { hostOf, type Job } from "./job.ts";
 import { backupsFor, machineOf, volumesOf } from "./machine-tags.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";

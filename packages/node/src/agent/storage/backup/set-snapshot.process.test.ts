@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { JobReport, JobTask, Outcome, SetStep } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it, onTestFinished } from "vitest";

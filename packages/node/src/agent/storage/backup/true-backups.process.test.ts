@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { exportDrives, nbdSocket } from "../../workloads/migration/nbd.ts";

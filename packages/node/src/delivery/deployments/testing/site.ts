@@ -13,13 +13,8 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import type { Routing } from "@aether/core/internal/delivery/routing/spec";
 import { routings } from "@aether/core/internal/delivery/routing/state";
-import {
-  addTraffic,
-  latencyBucket,
-  noTraffic,
-  type SideReading,
-  type Traffic,
-} from "@aether/core/internal/delivery/routing/traffic";
+import { addTraffic, latencyBucket, noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Market } from "../../../workloads/scheduler/testing/market.ts";

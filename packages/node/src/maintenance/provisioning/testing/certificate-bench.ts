@@ -14,7 +14,8 @@ import { cloudCertificateController } from "@aether/core/internal/delivery/cloud
 import { EntranceOpened } from "@aether/core/internal/delivery/ingress/events";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { RoutingSet } from "@aether/core/internal/delivery/routing/events";
-import { defaultDrain, type HttpRoute, type Routing } from "@aether/core/internal/delivery/routing/spec";
+import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
+import type { HttpRoute, Routing } from "@aether/core/internal/delivery/routing/spec";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import type { Noun } from "@aether/core/internal/kernel/noun";

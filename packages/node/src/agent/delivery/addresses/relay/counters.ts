@@ -1,7 +1,8 @@
 /** What the relay has seen of each release's HTTP answers, counted as an entrance does. */
 import { randomUUID } from "node:crypto";
-import { latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { sidesMax } from "@aether/core/internal/delivery/routing/plan";
+import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
+import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { sidesMax } from "@aether/core/internal/delivery/routing/bounds";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 
 /** `dropped`: the instance has closed the connection without an answer. `abandoned`: the client has. */

@@ -1,8 +1,9 @@
 /** A pool is one side (stable or candidate) in the built-in proxy: its instances, what is open to each, its queue and its counters. */
 import { randomUUID } from "node:crypto";
-import { latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
+import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import type { Instance } from "@aether/core/internal/delivery/routing/spec";
-import type { Traffic } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { Dialled } from "../network-ports.ts";
 import { proxyTimesMs } from "../own-paths.ts";
 import type { Cut } from "../ports.ts";

@@ -14,10 +14,10 @@ import {
   routeText,
   sideOfBucket,
   visitorCookie,
-  wholeWeight,
   wildcardOver,
   type Plan,
 } from "@aether/core/internal/delivery/routing/plan";
+import { wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
 import type { HttpRoute, Rule } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { redirectStatus } from "../forwarding.ts";

@@ -10,8 +10,9 @@
 import { headerLinesMax, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { addressText } from "@aether/core/internal/kernel/address";
-import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/counters";
-import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/internal/delivery/routing/plan";
+import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/latency";
+import { sidesMax, wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
+import { visitorCookie } from "@aether/core/internal/delivery/routing/plan";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { connectionGateRules, errorBody, errorTypeRule } from "./gate-rules.ts";

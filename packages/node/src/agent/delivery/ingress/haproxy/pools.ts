@@ -1,5 +1,5 @@
 /** Which side has which pool, and which instance a server stands for. HAProxy cannot say it, so it is kept in pools.json. */
-import type { Traffic } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import type { ProxyTable } from "../ports.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
 import type { Frame } from "./configuration.ts";

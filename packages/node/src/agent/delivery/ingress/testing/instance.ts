@@ -11,7 +11,8 @@ import {
 import { createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { WebSocketServer } from "ws";
-import { defaultDrain, type Instance, type Routing, type Side } from "@aether/core/internal/delivery/routing/spec";
+import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
+import type { Instance, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
 
 export interface TestInstance extends Instance {
   /** Requests for /hold, which wait until a test ends them. */

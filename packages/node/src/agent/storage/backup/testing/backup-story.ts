@@ -6,7 +6,7 @@ import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { AgentFolder } from "../../../folder.ts";
 import type { AgentDisk } from "../../../host.ts";

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { makeRunFolder } from "../../../workloads/runtime/launcher.ts";

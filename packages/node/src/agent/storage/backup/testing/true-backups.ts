@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { DiskDriver, Task } from "../../../workloads/runtime/runtime.ts";

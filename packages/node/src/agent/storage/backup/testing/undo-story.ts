@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
-import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { readAt, writeAt } from "../../../../storage/replication/testing/blocks.ts";
 import type { Disk, DiskDriver } from "../../../workloads/runtime/runtime.ts";
 import type { Job } from "../job.ts";
