@@ -169,6 +169,7 @@ export const suites: readonly Suite[] = [
       "packages/core/src/kernel",
       "packages/core/src/api",
       "packages/core/src/registry.ts",
+      "packages/core/src/guards.ts",
       "packages/node/src/cluster/server",
     ],
   },

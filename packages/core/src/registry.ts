@@ -1,28 +1,19 @@
 /** Everything Aether knows: a domain is a folder here and one entry below (docs/internals/adding-a-noun.md). */
 import { bundlesDomain } from "./bundles/nouns.ts";
 import { clusterDomain } from "./cluster/nouns.ts";
-import { withBalancerGuard } from "./delivery/application/balancer-guard.ts";
 import { deliveryDomain } from "./delivery/nouns.ts";
 import { withBlueprintRenames } from "./delivery/rename/blueprint-renames.ts";
 import { fencingDomain } from "./fencing/nouns.ts";
-import { withAdminGuard } from "./identity/admin/guard.ts";
 import { identityDomain } from "./identity/nouns.ts";
 import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
 import { migrationDomain } from "./migration/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
-import { withNetworkGuard } from "./network/mode/guard.ts";
 import { networkDomain } from "./network/nouns.ts";
 import { schedulingDomain } from "./scheduling/nouns.ts";
 import { sitesDomain } from "./sites/nouns.ts";
-import { withSiteGates } from "./sites/profile/gates.ts";
-import { withObserverGuard } from "./sites/observer/guard.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
-import { withCommitRule } from "./sources/git-source/git-source.ts";
-import { withSourcesSuspended } from "./sources/git-source/suspend-on-restore.ts";
-import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
-import { withPromotionGuard } from "./storage/volume/promotion-guard.ts";
 import { workloadsDomain } from "./workloads/nouns.ts";
 import { restorationNouns } from "./cluster/restoration/restoration.ts";
 import type { SecretGrant } from "./kernel/domain.ts";
@@ -34,8 +25,10 @@ import { operationNouns } from "./maintenance/operation/nouns.ts";
 import type { Catalog } from "./maintenance/operation/operation.ts";
 import { rebootAdapter } from "./maintenance/reboot/adapter.ts";
 import { alertRuleNoun } from "./monitoring/alert-rule/alert-rule.ts";
-import { withDataGuard } from "./sources/data-guard/guard.ts";
 import { secretNoun } from "./workloads/secret/secret.ts";
+import { gitSourceNoun } from "./sources/git-source/git-source.ts";
+import { guards } from "./guards.ts";
+import { withGuards } from "./kernel/guard.ts";
 
 export const domains: readonly DomainWithKinds[] = [
   clusterDomain,
@@ -62,31 +55,22 @@ export const operationCatalog: Catalog = {
   adapter: rebootAdapter,
 };
 
+const getRegistry = (): Registry => registry;
+
+// Two rules do more than their own folders can know of: a deployment renames first, and the end of a drain advances its operation.
+const ofDomains = domains
+  .flatMap((domain) => domain.nouns)
+  .map((noun) => withBlueprintRenames(getRegistry, noun))
+  .map((noun) => withDrainsFollowed(operationCatalog.kinds, noun));
+
 // These nouns are made here, because each needs something of all domains: grants, kinds, conditions, commands, backup codecs.
-const listed = sortNouns([
-  ...domains
-    .flatMap((domain) => domain.nouns)
-    .map(withPromotionGuard)
-    .map(withNetworkGuard)
-    .map(withBalancerGuard)
-    .map((noun) => withBlueprintRenames(() => objectRegistry, noun))
-    .map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
+const sorted = sortNouns([
+  ...ofDomains,
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),
-]).map(withSiteGates);
+  gitSourceNoun(getRegistry),
+]);
+const nouns = [...sorted, alertRuleNoun(sorted), ownershipNoun(getRegistry)];
+const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefined));
 
-/** For plans of objects, which see to owners themselves, and pass the guard of data as a whole: its commands have every other guard. */
-export const objectRegistry: Registry = makeRegistry(
-  [...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard),
-);
-
-const nouns = [
-  ...objectRegistry.nouns.map((noun) => withCommitRule(objectRegistry, withOwnerGuard(objectRegistry, noun))),
-  ownershipNoun(objectRegistry),
-];
-
-const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefined))
-  .map(withAdminGuard)
-  .map((noun) => withSourcesSuspended(objectRegistry, noun));
-
-export const registry: Registry = makeRegistry([...nouns, ...restoring].map((noun) => withDataGuard(objectRegistry, noun)));
+export const registry: Registry = makeRegistry([...nouns, ...restoring].map((noun) => withGuards(guards, getRegistry, noun)));

@@ -66,6 +66,8 @@ export interface DecideContext {
   readonly clock?: number;
   /** 32 hex digits drawn for this command; the only source of new ids. */
   readonly bits: string;
+  /** The command is tried on a draft, and its events are written only as part of another command's (docs/internals/guards.md). */
+  readonly isPlanStep?: true;
 }
 
 /** Events to append (may be empty: already so, nothing to do) or a refusal. `answer` is given back to the caller and remembered. */

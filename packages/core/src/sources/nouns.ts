@@ -6,7 +6,6 @@ import { applyRule } from "./apply/decide.ts";
 import { applyRoutes } from "./apply/routes.ts";
 import { stakesRoutes } from "./data-guard/routes.ts";
 import { fileRoutes } from "./file/routes.ts";
-import { gitSource } from "./git-source/git-source.ts";
 import { parseId } from "./object/object.ts";
 import { objectRoutes } from "./object/routes.ts";
 import { ownershipRules } from "./ownership/decide.ts";
@@ -14,8 +13,8 @@ import { OwnerRemoved, OwnerSet, Ownership, ownershipEvents } from "./ownership/
 import { ownerRoutes } from "./ownership/routes.ts";
 import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/state.ts";
 
-/** The noun of owners is made in registry.ts, because an apply needs the commands of all other domains. */
-export const sourcesDomain: Domain = { nouns: [gitSource], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
+/** Its nouns are made in registry.ts, because a plan needs the commands of all other domains. */
+export const sourcesDomain: Domain = { nouns: [], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
 
 const backup: BackupCodec<OwnershipRow> = {
   folder: "owners",
@@ -28,8 +27,8 @@ const backup: BackupCodec<OwnershipRow> = {
     wanted === undefined ? [OwnerRemoved.of(id, {})] : decoded(Ownership, wanted, (ownership) => [OwnerSet.of(id, ownership)]),
 };
 
-/** `registry`: the nouns whose commands an apply tries, with all their guards but that of owners. */
-export const ownershipNoun = (registry: Registry): Noun =>
+/** `registry` has the commands that an apply tries. It is a function, because this noun is one of its nouns. */
+export const ownershipNoun = (registry: () => Registry): Noun =>
   defineNoun({
     ...ownerships,
     events: ownershipEvents,
@@ -40,7 +39,7 @@ export const ownershipNoun = (registry: Registry): Noun =>
       ...backup,
       nodeOf: (id) => {
         const { kind, name } = parseId(id);
-        return registry.noun(kind)?.backup?.nodeOf?.(name, undefined);
+        return registry().noun(kind)?.backup?.nodeOf?.(name, undefined);
       },
     },
   });

@@ -1,6 +1,6 @@
 /** Exports and owners while the real controllers release an application. */
 import { expect, it } from "vitest";
-import { objectRegistry } from "@aether/core/internal/registry";
+import { registry } from "@aether/core/internal/registry";
 import { ApplyObjects } from "@aether/core/internal/sources/apply/commands";
 import { planObjects } from "@aether/core/internal/sources/apply/plan";
 import { ownerships } from "@aether/core/internal/sources/ownership/state";
@@ -12,7 +12,7 @@ it("an owned application is released, scaled and rolled back, and its export cha
   const site = new Site();
   const planOf = (texts: Texts, more: object = {}) => {
     const request = { objects: objectsIn(texts, site.world, operator), ...more };
-    const planned = planObjects(objectRegistry, site.world, request, {
+    const planned = planObjects(registry, site.world, request, {
       actor: operator,
       at: site.clock.now(),
       bits: "0".repeat(32),

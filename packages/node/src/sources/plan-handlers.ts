@@ -1,7 +1,7 @@
 /** Plans objects on this member's world, and asks the nodes whether the new instances would find room. */
 import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { objectRegistry } from "@aether/core/internal/registry";
+import { registry } from "@aether/core/internal/registry";
 import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands } from "@aether/core/internal/sources/apply/fit";
 import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
@@ -29,7 +29,7 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   }),
   handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
-    return typeof at === "number" ? previewStakes(objectRegistry, d.store.world, payload, asOperator(d, caller)) : at;
+    return typeof at === "number" ? previewStakes(registry, d.store.world, payload, asOperator(d, caller)) : at;
   }),
 ];
 
@@ -45,7 +45,7 @@ export async function makePlan(
   payload: PlanRequest & { readonly fit?: boolean },
   caller: Identity,
 ): Promise<PlanAnswer | Rejection> {
-  const planned = planObjects(objectRegistry, d.store.world, payload, asOperator(d, caller));
+  const planned = planObjects(registry, d.store.world, payload, asOperator(d, caller));
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };

@@ -18,10 +18,9 @@ export function* expandRestoration(event: RestorationEvent, world: World): Gener
   }
 }
 
-/** A restore's one event stands for all that were staged for it. Those of nouns that `registry` lacks are left out. */
+/** A restore's one event stands for all that were staged for it. */
 export function withRestored(registry: Registry, world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
   const applied = events.find(({ type }) => type === RestoreApplied.type) as typeof RestoreApplied.Type | undefined;
   if (applied === undefined) return events;
-  const staged = [...expandRestoration(applied, world)].filter(({ type }) => registry.event(type) !== undefined);
-  return staged.map((event) => registry.upcast(event));
+  return Array.from(expandRestoration(applied, world), (event) => registry.upcast(event));
 }

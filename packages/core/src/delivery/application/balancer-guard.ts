@@ -1,8 +1,5 @@
 /** Refuses a changed cluster file whose load balancer would defeat an allow list or a trusted proxy (ingress/hidden-visitors.ts). */
-import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
-import type { CommandType } from "../../kernel/command.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import {
@@ -15,22 +12,14 @@ import {
 import { entrances } from "../ingress/state.ts";
 import { routings } from "../routing/state.ts";
 import { services } from "./state.ts";
+import type { Decision } from "../../kernel/command.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
-export const withBalancerGuard = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.type === ConfigureCluster.type ? guarded(type) : type)),
-});
-
-const guarded = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision) return decision;
-    const configured = decision.events.find((event) => event.type === ClusterConfigured.type);
-    if (configured === undefined) return decision;
-    return hiddenVisitorRefusal(configured["configuration"], collectAddressLists(world)) ?? decision;
-  },
-});
+export function guardVisitorAddresses({ world, decision }: Proposal): Decision {
+  const configured = decision.events.find((event) => event.type === ClusterConfigured.type);
+  if (configured === undefined) return decision;
+  return hiddenVisitorRefusal(configured["configuration"], collectAddressLists(world)) ?? decision;
+}
 
 /** Releases count too, because a queued or restored one is in no routing yet. A closing entrance is no target of the balancer. */
 function collectAddressLists(world: World): readonly AddressList[] {

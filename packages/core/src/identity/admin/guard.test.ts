@@ -15,7 +15,7 @@ import { signerPolicyOf, trustInWorld } from "../signature/state.ts";
 import { digestOf, subjectId, type Subject } from "../signature/subject.ts";
 import { makeKey } from "../signature/testing/keys.ts";
 import { signatureFault } from "../signature/trust.ts";
-import { withAdminGuard } from "./guard.ts";
+import { guardAdminActs } from "./guard.ts";
 import { findOpenings, memberAccessRefusal } from "./openings.ts";
 import { operators } from "../operator/state.ts";
 
@@ -100,12 +100,10 @@ describe("with signers only an admin may", () => {
     ["OperatorAdded", "ops", {}, true],
     ["OperatorAdded", "new", {}, false],
   ])("cause %s of %s, by whatever command: %o %s", (type, thing, fields, isGuarded) => {
-    const noun = registry.nounOf(type);
     const events = [{ type, v: 1, id: thing, ...fields }];
-    const causing = { ...registry.command("SetSetting")!, decide: () => ({ events }) };
-    const [guarded] = withAdminGuard({ ...noun!, commands: [causing] }).commands;
     const isRefused = (actor: Identity, { world } = cluster()) =>
-      "rejected" in guarded!.decide(world, events[0]!, { actor, at: 0, bits: "" });
+      "rejected" in
+      guardAdminActs({ world, command: events[0]!, context: { actor, at: 0, bits: "" }, decision: { events }, registry });
     expect(isRefused(oncall)).toBe(isGuarded);
     expect([isRefused(operator), isRefused(memberOf("n1")), isRefused(oncall, cluster(false))]).toEqual([false, false, false]);
   });

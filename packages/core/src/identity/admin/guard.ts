@@ -15,9 +15,7 @@ import { FencingSet } from "../../fencing/levels/events.ts";
 import { fencings } from "../../fencing/levels/state.ts";
 import { PowerBootChosen } from "../../fencing/power/events.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import type { CommandType } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { MachineRequestMade } from "../../metal/machine/events.ts";
 import { machines } from "../../metal/machine/state.ts";
@@ -30,6 +28,8 @@ import { SignersRemoved, SignersSet, SubjectExempted, SubjectForgotten } from ".
 import { isOpenLabel } from "./host-access.ts";
 import { isMemberNode } from "./openings.ts";
 import { AuditSinkRemoved, AuditSinkSet } from "../../sites/audit-sink/events.ts";
+import type { Decision } from "../../kernel/command.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** Returns the words that complete "only an admin may …", or false when the event is harmless. `world` is the state before the event. */
 type Act<E> = (event: E, world: World) => string | false;
@@ -96,18 +96,9 @@ function adminActIn(events: readonly DomainEvent[], world: World): string | unde
   return undefined;
 }
 
-const guarded = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    const { role, name } = context.actor;
-    if ("rejected" in decision || role !== "operator" || !isRestricted(world, name)) return decision;
-    const act = adminActIn(decision.events, world);
-    return act === undefined ? decision : notAdmin(world, name, act);
-  },
-});
-
-export const withAdminGuard = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.roles.includes("operator") ? guarded(type) : type)),
-});
+export function guardAdminActs({ world, context, decision }: Proposal): Decision {
+  const { role, name } = context.actor;
+  if (role !== "operator" || !isRestricted(world, name)) return decision;
+  const act = adminActIn(decision.events, world);
+  return act === undefined ? decision : notAdmin(world, name, act);
+}

@@ -3,19 +3,15 @@
  * if it would cut off something that runs.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { keepPrivatePorts, networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
 import { services } from "../../delivery/application/state.ts";
-import { OpenEntrance } from "../../delivery/ingress/commands.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
-import { SetRouting } from "../../delivery/routing/commands.ts";
 import type { Routing } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import { reject, type CommandType, type Rejection } from "../../kernel/command.ts";
+import { reject, type Rejection, type Decision } from "../../kernel/command.ts";
 import { levelSupports } from "../../kernel/features.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceOf } from "../../migration/vm/state.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -27,29 +23,17 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { addressOf, networkAddresses } from "../address/state.ts";
 import { networkNodes, routerOf } from "../node/state.ts";
 import { closedPortFinder } from "./closed-routing.ts";
-
-export const withNetworkGuard = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => {
-    if (type.type === ConfigureCluster.type) return guarded(type);
-    if (type.type === OpenEntrance.type) return guardedEntrance(type);
-    return type.type === SetRouting.type ? guardedRouting(type) : type;
-  }),
-});
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** An open entrance may still change its settings. */
-const guardedEntrance = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || networkSettingsOf(world)?.mode !== "enforcing") return decision;
-    const node = command.id;
-    const lack = world.get(entrances, node)?.row.closing === false ? undefined : findRouterLack(world, node);
-    if (lack === undefined) return decision;
-    const message = `an entrance on ${node} would reach no instance, because that node is not in the private network: ${lack}`;
-    return reject("conflict", message, "fix that, or choose another node: aether network");
-  },
-});
+export function guardEntranceReach({ world, command, decision }: Proposal): Decision {
+  if (networkSettingsOf(world)?.mode !== "enforcing") return decision;
+  const node = command.id;
+  const lack = world.get(entrances, node)?.row.closing === false ? undefined : findRouterLack(world, node);
+  if (lack === undefined) return decision;
+  const message = `an entrance on ${node} would reach no instance, because that node is not in the private network: ${lack}`;
+  return reject("conflict", message, "fix that, or choose another node: aether network");
+}
 
 /** Undefined also before the node's first report, since a new member opens its entrance at once. */
 function findRouterLack(world: World, node: string): string | undefined {
@@ -61,27 +45,19 @@ function findRouterLack(world: World, node: string): string | undefined {
     : undefined;
 }
 
-const guardedRouting = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || networkSettingsOf(world)?.mode !== "enforcing") return decision;
-    const closed = closedPortFinder(world)(command["routing"] as Routing);
-    if (closed === undefined) return decision;
-    const hint = "give the service a route in its blueprint, or publish the port with private = false";
-    return reject("conflict", `the routing leads to ${closed}, which the private network closes to entrances`, hint);
-  },
-});
+export function guardRoutedPorts({ world, command, decision }: Proposal): Decision {
+  if (networkSettingsOf(world)?.mode !== "enforcing") return decision;
+  const closed = closedPortFinder(world)(command["routing"] as Routing);
+  if (closed === undefined) return decision;
+  const hint = "give the service a route in its blueprint, or publish the port with private = false";
+  return reject("conflict", `the routing leads to ${closed}, which the private network closes to entrances`, hint);
+}
 
-const guarded = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || decision.events.length === 0) return decision;
-    const inForce = theCluster(world)?.row.configuration;
-    return changeRefusal(world, keysIn(inForce), keysIn(keepPrivatePorts(command["configuration"], inForce))) ?? decision;
-  },
-});
+export function guardNetworkSettings({ world, command, decision }: Proposal): Decision {
+  if (decision.events.length === 0) return decision;
+  const inForce = theCluster(world)?.row.configuration;
+  return changeRefusal(world, keysIn(inForce), keysIn(keepPrivatePorts(command["configuration"], inForce))) ?? decision;
+}
 
 const keysIn = (configuration: unknown) => ({ mode: "off", ...networkDefaults, ...networkSectionIn(configuration) });
 type Keys = ReturnType<typeof keysIn>;

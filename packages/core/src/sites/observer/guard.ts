@@ -6,13 +6,13 @@ import { observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { EntranceOpened } from "../../delivery/ingress/events.ts";
 import { FenceRequested } from "../../fencing/fence/events.ts";
 import { FencingSet } from "../../fencing/levels/events.ts";
-import type { CommandType, Rejection } from "../../kernel/command.ts";
+import type { Rejection, Decision, Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { NodePinned } from "../../maintenance/rollout/events.ts";
 import { ReceiverSet } from "../../monitoring/receiver/events.ts";
 import { WorkloadDeclared } from "../../workloads/workload/events.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 type NodesOf<E> = (event: E) => readonly unknown[];
 
@@ -34,24 +34,14 @@ function firstRefusal(world: World, names: readonly unknown[]): Rejection | null
   return null;
 }
 
-const guarded = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    // The rules of volumes and migrations see no such node at all, and would say that it does not exist.
-    if ("rejected" in decision)
-      return (decision.reason === "not_found" ? firstRefusal(world, [command["node"], command["to"]]) : null) ?? decision;
-    if (context.actor.role !== "operator") return decision;
-    return (
-      firstRefusal(
-        world,
-        decision.events.flatMap((event) => nodesOf.get(event.type)?.(event) ?? []),
-      ) ?? decision
-    );
-  },
-});
+export function guardObservedNodes({ world, context, decision }: Proposal): Decision {
+  if (context.actor.role !== "operator") return decision;
+  const nodes = decision.events.flatMap((event) => nodesOf.get(event.type)?.(event) ?? []);
+  return firstRefusal(world, nodes) ?? decision;
+}
 
-export const withObserverGuard = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.roles.includes("operator") ? guarded(type) : type)),
-});
+/** The rules of volumes and migrations see no such node at all, and would say that it does not exist. */
+export function explainObservedNode(world: World, command: Command, refusal: Rejection): Rejection {
+  if (refusal.reason !== "not_found") return refusal;
+  return firstRefusal(world, [command["node"], command["to"]]) ?? refusal;
+}

@@ -1,8 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { UpgradeStarted } from "../../cluster/upgrade/events.ts";
-import type { Command } from "../../kernel/command.ts";
+import type { Command, CommandType } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import { MigrationBench } from "../../migration/vm/testing/migration-bench.ts";
 import { OperationRequested } from "../../maintenance/operation/events.ts";
 import { operations } from "../../maintenance/operation/state.ts";
@@ -17,10 +16,12 @@ import { placements } from "../../workloads/placement/state.ts";
 import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { WorkloadDeclared } from "../../workloads/workload/events.ts";
-import { withSiteGates } from "./gates.ts";
+import { guardSiteProfile } from "./gates.ts";
 import { gatedEntries } from "./risk-classes.ts";
 import { siteProfileRoutes } from "./routes.ts";
 import { adopted } from "./testing/profiles.ts";
+import { guards } from "../../guards.ts";
+import { guardRule } from "../../kernel/guard.ts";
 
 const deploy: Identity = { name: "deploy@shop", role: "operator" };
 const stranger: Identity = { name: "deploy@bank", role: "operator" };
@@ -158,10 +159,11 @@ describe("operators", () => {
 describe("whichever command leads to it", () => {
   /** Of a command that decides this event. */
   function outcomeOf(classes: string, event: object, actor = operator, type = "RestartWorkload"): string {
-    const noun = { commands: [{ type, roles: [actor.role], decide: () => ({ events: [event] }) }] } as unknown as Noun;
+    const rule = { type, roles: [actor.role], decide: () => ({ events: [event] }) } as unknown as CommandType;
+    const gates = guards.filter(({ check }) => check === guardSiteProfile);
     const shop = new Shop(classes);
     shop.try({ type: "AddOperator", id: "ann", role: "operator" });
-    const decision = withSiteGates(noun).commands[0]!.decide(shop.world, { type, id }, { actor, at: shop.now, bits: "" });
+    const decision = guardRule(gates, () => registry, rule)(shop.world, { type, id }, { actor, at: shop.now, bits: "" });
     if ("rejected" in decision) return `gate ${decision.gate}`;
     return decision.events.length === 0 ? "nothing" : "ok";
   }

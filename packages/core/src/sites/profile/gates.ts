@@ -13,9 +13,8 @@
  */
 import { UpgradeStarted } from "../../cluster/upgrade/events.ts";
 import { compareVersions, versionOf } from "../../cluster/upgrade/versions.ts";
-import { nothing, reject, type CommandType, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import { nothing, reject, type DecideContext, type Rejection, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { World } from "../../kernel/world.ts";
@@ -36,6 +35,7 @@ import { WorkloadRestarted } from "../../workloads/workload/events.ts";
 import { nodesByVersion } from "./deviations.ts";
 import { gatedEntries, gatedOperations, type GatedOperation } from "./risk-classes.ts";
 import { profileOf, riskClassOf } from "./state.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** `event` is the event as it may be written. A gate may have changed its policy, but the digest stays that of the plan which the person saw. */
 type Verdict =
@@ -60,34 +60,20 @@ const operationByEventType = new Map<string, GatedOperation>([
   [RolloutRequested.type, "rollout"],
 ]);
 
-/** Puts the gates behind each rule of the noun that operators may use, and behind the rule by which the leader starts a rollout. */
-export const withSiteGates = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((rule) => (rule.roles.includes("operator") || advancesRollout(rule) ? withGates(rule) : rule)),
-});
+export function guardSiteProfile({ world, command, context, decision }: Proposal): Decision {
+  // A tenant's people have the role `operator` too. The leader has the role `member`.
+  const isPerson = context.actor.role === "operator";
+  if (!isPerson && command.type !== AdvanceRollout.type) return decision;
 
-const advancesRollout = (rule: CommandType): boolean => rule.type === AdvanceRollout.type;
-
-const withGates = (rule: CommandType): CommandType => ({
-  ...rule,
-  decide: (world, command, context) => {
-    const decision = rule.decide(world, command, context);
-    if ("rejected" in decision) return decision;
-
-    // A tenant's people have the role `operator` too. The leader has the role `member`.
-    const isPerson = context.actor.role === "operator";
-    if (!isPerson && !advancesRollout(rule)) return decision;
-
-    const events: DomainEvent[] = [];
-    for (const event of decision.events) {
-      const verdict = checkEvent(world, event, context);
-      // The leader gets an empty decision instead of the refusal, because its controller would repeat a refused command for ever.
-      if (verdict.kind === "refused") return isPerson ? verdict.rejection : nothing;
-      events.push(verdict.event);
-    }
-    return { ...decision, events };
-  },
-});
+  const events: DomainEvent[] = [];
+  for (const event of decision.events) {
+    const verdict = checkEvent(world, event, context);
+    // The leader gets an empty decision instead of the refusal, because its controller would repeat a refused command for ever.
+    if (verdict.kind === "refused") return isPerson ? verdict.rejection : nothing;
+    events.push(verdict.event);
+  }
+  return { ...decision, events };
+}
 
 function checkEvent(world: World, event: DomainEvent, context: DecideContext): Verdict {
   const operation = findGatedOperation(world, event);

@@ -60,7 +60,8 @@ export class Attempt {
 
   decide(input: Command): Decision {
     const command = this.parse(input);
-    return "type" in command ? this.#typeOf(input).decide(this.draft, command, this.context) : command;
+    if (!("type" in command)) return command;
+    return this.#typeOf(input).decide(this.draft, command, { ...this.context, isPlanStep: true });
   }
 
   /**

@@ -5,7 +5,7 @@ import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { planFleet } from "../../metal/fleet-file/plan.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
-import { objectRegistry } from "../../registry.ts";
+import { registry } from "../../registry.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { SetPool } from "../../workloads/pool/commands.ts";
 import { defaultPool } from "../../workloads/pool/state.ts";
@@ -143,7 +143,7 @@ describe("an apply", () => {
     expect(() => bench.plan({}, { objects: [1, 2].map(() => ({ kind: "pool", name: "a" })) })).toThrow("pool a is there twice");
     const context = { actor: operator, at: 1, bits: "" };
     bench.world.apply([FeatureLevelRaised.of("home", { from: 4, level: 5 })]);
-    expect(planObjects(objectRegistry, bench.world, { objects: [] }, context)).toMatchObject({ reason: "feature_level" });
+    expect(planObjects(registry, bench.world, { objects: [] }, context)).toMatchObject({ reason: "feature_level" });
   });
 });
 
@@ -201,8 +201,8 @@ describe("a tenant's people", () => {
 it("gets no event past the guard of a command", () => {
   const forbidden = { rejected: true, reason: "forbidden", message: "only an admin may", hint: "" } as const;
   const guarded = {
-    ...objectRegistry,
-    command: (type: string) => ({ ...objectRegistry.command(type)!, decide: () => forbidden }),
+    ...registry,
+    command: (type: string) => ({ ...registry.command(type)!, decide: () => forbidden }),
   };
   const request = { objects: objectsIn(everyKind, bench.world, operator) };
   const planned = planObjects(guarded, bench.world, request, { actor: operator, at: 1, bits: "" });

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { findStakesOfEvents } from "./find.ts";
 import type { CommandType } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
-import { objectRegistry, registry } from "../../registry.ts";
+import { registry } from "../../registry.ts";
 import { VolumeDeleted, VolumeDeletionOrdered, VolumeReleased } from "../../storage/volume/events.ts";
 import { samples as volumeSamples } from "../../storage/volume/testing/samples.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -13,17 +13,14 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { samples as workloadSamples } from "../../workloads/workload/testing/samples.ts";
 import { workloadText } from "../testing/apply-bench.ts";
 import { StakesBench, volumeText } from "../testing/stakes-bench.ts";
-import { deletingEvents, isGuarded, withDataGuard } from "./guard.ts";
+import { deletingEvents } from "./guard.ts";
 import { ownWords } from "./own-words.ts";
+import { guards } from "../../guards.ts";
+import { guardRule } from "../../kernel/guard.ts";
 
 const bench = new StakesBench();
 bench.run({ "db.toml": workloadText(volumeText()) });
 const contextOf = (actor: Identity) => ({ actor, at: bench.now, bits: "0".repeat(32) });
-
-it("every command of the registry has the guard around it", () => {
-  const unguarded = registry.nouns.flatMap(({ commands }) => commands.filter((type) => !isGuarded(type)));
-  expect(unguarded.map(({ type }) => type)).toEqual([]);
-});
 
 describe.each([operator, memberOf("n1"), { name: "a1", role: "agent" } as const])("a new command of the role $role", (actor) => {
   it.each([
@@ -38,9 +35,8 @@ describe.each([operator, memberOf("n1"), { name: "a1", role: "agent" } as const]
       parse: () => ({ type: "TidyUp", id: "db" }),
       decide: () => ({ events: [event] }),
     };
-    const noun = { name: "tidy", events: [], evolve: () => undefined, commands: [tidy] };
-    const [guarded] = withDataGuard(objectRegistry, noun).commands;
-    expect(guarded?.decide(bench.world, { type: "TidyUp", id: "db" }, contextOf(actor))).toMatchObject({
+    const decide = guardRule(guards, () => registry, tidy);
+    expect(decide(bench.world, { type: "TidyUp", id: "db" }, contextOf(actor))).toMatchObject({
       reason: "conflict",
       message: expect.stringContaining("volume db.0.data is deleted"),
     });
@@ -49,7 +45,7 @@ describe.each([operator, memberOf("n1"), { name: "a1", role: "agent" } as const]
 
 it("the guard knows every event that ends a volume", () => {
   const deletes = (event: DomainEvent): boolean => {
-    const stakes = findStakesOfEvents(objectRegistry, bench.world, [event], contextOf(operator));
+    const stakes = findStakesOfEvents(registry, bench.world, [event], contextOf(operator));
     return stakes.volumes.some(({ effect }) => effect === "deleted");
   };
   // Some events do not fit this row, and `evolve` throws on them. They cannot be written for it either.

@@ -6,7 +6,7 @@ import { DeployApplication, RemoveService, RevertService, ScaleService } from ".
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import type { Command } from "../../kernel/command.ts";
-import { objectRegistry } from "../../registry.ts";
+import { registry } from "../../registry.ts";
 import { formatStakes } from "../../storage/consent/text.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { VolumeDeleted } from "../../storage/volume/events.ts";
@@ -45,7 +45,7 @@ class Bench extends StakesBench {
   }
 
   preview(command: Command, actor = operator): readonly string[] | string {
-    const stakes = previewStakes(objectRegistry, this.world, { command }, { actor, at: this.now, bits: "0".repeat(32) });
+    const stakes = previewStakes(registry, this.world, { command }, { actor, at: this.now, bits: "0".repeat(32) });
     return "rejected" in stakes ? stakes.reason : formatStakes(stakes);
   }
 }

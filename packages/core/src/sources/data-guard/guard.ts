@@ -1,5 +1,5 @@
 /**
- * The one guard of data (docs/internals/storage/data-at-stake.md). It stands around every command of the registry, and looks at the events
+ * The one guard of data (docs/internals/storage/data-at-stake.md). It follows every command of the registry, and looks at the events
  * that the command's rule has decided. So no rule has to call it, and a new command cannot forget it.
  *
  * Invariant: no entry deletes, strands or hands over a volume with data unless a person's command has named that volume, in its own words
@@ -8,9 +8,8 @@
 import { withRestored } from "../../cluster/restoration/expand.ts";
 import { isExpiredOwner } from "../../delivery/copies/expiry.ts";
 import { findStakesOfEvents } from "./find.ts";
-import { reject, type Command, type CommandType, type DecideContext, type Decision } from "../../kernel/command.ts";
+import { reject, type Command, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Consent } from "../../storage/consent/commands.ts";
@@ -23,34 +22,21 @@ import { RecoverWorkload } from "../../workloads/workload/commands.ts";
 import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
 import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
 export const deletingEvents: ReadonlySet<string> = new Set(
   [VolumeDeletionOrdered, VolumeDeleted, VolumeReleased, WorkloadPurgeOrdered].map(({ type }) => type),
 );
 
-/** `registry` has the nouns whose rows the stakes depend on. */
-export const withDataGuard = (registry: Registry, noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => guarded(registry, type)),
-});
-
-/** For the test that no command of the registry lacks the guard. */
-export const isGuarded = (type: CommandType): boolean => "guardsData" in type;
-
-const guarded = (registry: Registry, type: CommandType): CommandType & { readonly guardsData: true } => ({
-  ...type,
-  guardsData: true,
-  decide: (world, command, context): Decision => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || decision.events.length === 0 || world.count(volumes) === 0) return decision;
-    const events = withRestored(registry, world, decision.events);
-    if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
-    const stakes = findStakesOfCommand(registry, world, command, events, context);
-    const refusal = consentRefusal(stakes, (command as Consent).confirmVolumes);
-    return refusal ?? { ...decision, events: [...decision.events, ...endRecords(world, command, stakes)] };
-  },
-});
+export function guardData({ world, command, context, decision, registry }: Proposal): Decision {
+  if (decision.events.length === 0 || world.count(volumes) === 0) return decision;
+  const events = withRestored(registry, world, decision.events);
+  if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
+  const stakes = findStakesOfCommand(registry, world, command, events, context);
+  const refusal = consentRefusal(stakes, (command as Consent).confirmVolumes);
+  return refusal ?? { ...decision, events: [...decision.events, ...endRecords(world, command, stakes)] };
+}
 
 export function findStakesOfCommand(
   registry: Registry,

@@ -43,8 +43,7 @@ export function findUnchanged(
     : reject("stale", `git source ${id} has changed since its commit was read`, "the leader reads it again");
 }
 
-/** `registry`: as for `applyRule`. */
-export const applyCommitRule = (registry: Registry): CommandType =>
+export const applyCommitRule = (registry: () => Registry): CommandType =>
   ApplyGitCommit.decidedBy((world, command, context) => {
     const spec = world.get(gitSources, command.id)?.row.spec;
     if (spec === undefined || !sees(context.actor, spec.tenant)) return noSource(command.id);
@@ -54,7 +53,7 @@ export const applyCommitRule = (registry: Registry): CommandType =>
     if ("rejected" in source) return source;
     const isAgain = source.row.applied?.commit.id === command.commit.id;
     if (isAgain && !needsReapply(world, source)) return clearBlocked(source);
-    const planned = planCommit(registry, world, source, command, context);
+    const planned = planCommit(registry(), world, source, command, context);
     return "plan" in planned ? concludeCommit(world, source, command, planned) : { events: [], answer: planned };
   });
 

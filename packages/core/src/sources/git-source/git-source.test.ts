@@ -14,9 +14,10 @@ import { ownerships } from "../ownership/state.ts";
 import { workloadText } from "../testing/apply-bench.ts";
 import { SetGitSource } from "./commands.ts";
 import { gitSourceConditions } from "./conditions.ts";
-import { gitSource } from "./git-source.ts";
 import { needsReapply } from "./progress.ts";
 import { commitCommand, plainSpec, SourceBench, sourceIn } from "./testing/source-bench.ts";
+import { registry } from "../../registry.ts";
+import { gitSources } from "./state.ts";
 
 const ann = { name: "ann", role: "operator" } as const;
 const ops = { name: "ops", role: "operator" } as const;
@@ -262,9 +263,9 @@ describe("access", () => {
 });
 
 it("a restored source is stopped, and asks before it removes anything", () => {
-  const wanted = gitSource.backup?.wanted(sourceIn(following({ forge }, 9).world).row);
+  const wanted = registry.noun(gitSources.name)?.backup?.wanted(sourceIn(following({ forge }, 9).world).row);
   const bench = following({ forge }, 9);
-  bench.apply(gitSource.backup?.restore("fleet", undefined, wanted) as never);
+  bench.apply(registry.noun(gitSources.name)?.backup?.restore("fleet", undefined, wanted) as never);
   expect([bench.shown.state, bench.shown.statusesDue, bench.commit("less", files(8))]).toEqual(["stopped", 0, "stale"]);
   bench.must(of("ResumeGitSource"));
   expect([bench.commit("less", files(8)), bench.shown.reason]).toEqual([

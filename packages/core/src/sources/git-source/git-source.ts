@@ -40,18 +40,15 @@ const controller: Controller = {
   reconcile: (_world, { due }) => due.map(({ id }) => EndGitSuspension.of(id, {})),
 };
 
-/** Without the apply of a commit, which needs the commands of all other nouns: {@link withCommitRule} adds it. */
-export const gitSource = defineNoun({
-  ...gitSources,
-  events: gitSourceEvents,
-  commands: gitSourceRules,
-  evolve: evolveGitSource,
-  routes: [gitSourceRoutes],
-  conditions: gitSourceConditions,
-  controller,
-  backup,
-});
-
-/** The rule sees to owners itself, so it is added after their guard. */
-export const withCommitRule = (registry: Registry, noun: Noun): Noun =>
-  noun.name === gitSources.name ? { ...noun, commands: [...noun.commands, applyCommitRule(registry)] } : noun;
+/** `registry` has the commands that a commit's plan tries. It is a function, because this noun is one of its nouns. */
+export const gitSourceNoun = (registry: () => Registry): Noun =>
+  defineNoun({
+    ...gitSources,
+    events: gitSourceEvents,
+    commands: [...gitSourceRules, applyCommitRule(registry)],
+    evolve: evolveGitSource,
+    routes: [gitSourceRoutes],
+    conditions: gitSourceConditions,
+    controller,
+    backup,
+  });

@@ -4,7 +4,7 @@ import type { DecideContext, Rejection } from "../../kernel/command.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
-import type { Table, World } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { Attempt } from "../apply/attempt.ts";
@@ -13,7 +13,6 @@ import type { Change, PlanFault } from "../apply/shapes.ts";
 import { readVisible } from "../object/kinds.ts";
 import { idOf, objectText, parseId } from "../object/object.ts";
 import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
-import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit, CommitSecret } from "./commands.ts";
 import { findHandovers } from "./handover.ts";
 import { findOverrides } from "./overrides.ts";
@@ -62,7 +61,7 @@ export function planCommit(
     uploads: command.uploads,
   } as const;
   // The plan warns of a certificate whose secret is missing, so it must see the commit's.
-  const withSecrets = new DraftWorld(world, registry, context, [...registry.nouns, ownerships as Table]);
+  const withSecrets = new DraftWorld(world, registry, context);
   withSecrets.apply(secrets.events);
   const planned = planObjects(registry, withSecrets, request, context);
   if ("rejected" in planned) return refusedFor(planned);

@@ -7,9 +7,8 @@ import { withRestored } from "../../cluster/restoration/expand.ts";
 import { ServiceRestored } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { runsTheSame } from "../../delivery/release/release.ts";
-import type { CommandType, DecideContext } from "../../kernel/command.ts";
+import type { DecideContext, Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import { applicationKind, wantedRelease } from "../object/application.ts";
@@ -19,26 +18,17 @@ import { changedObjects } from "../ownership/guard.ts";
 import { ownerships } from "../ownership/state.ts";
 import { GitSourceSuspended } from "./events.ts";
 import { findSourceOf, gitSources, restoreReasonStart } from "./state.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** So that the entry fits, whatever the size of the restore. The suspension protects the other objects too. */
 const driftRecordedMax = 2_000;
 
-/** `registry` has the nouns of objects. */
-export const withSourcesSuspended = (registry: Registry, noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.type === ApplyRestore.type ? suspending(registry, type) : type)),
-});
-
-const suspending = (registry: Registry, type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || world.count(gitSources) === 0) return decision;
-    const staged = withRestored(registry, world, decision.events);
-    // These come first, so that a restore which also brings back the source or the owner has the last word.
-    return { ...decision, events: [...decideSuspensions(registry, world, staged, context), ...decision.events] };
-  },
-});
+export function guardRestoreFromGit({ world, context, decision, registry }: Proposal): Decision {
+  if (world.count(gitSources) === 0) return decision;
+  const staged = withRestored(registry, world, decision.events);
+  // These come first, so that a restore which also brings back the source or the owner has the last word.
+  return { ...decision, events: [...decideSuspensions(registry, world, staged, context), ...decision.events] };
+}
 
 function decideSuspensions(
   registry: Registry,

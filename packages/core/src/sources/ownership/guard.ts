@@ -6,10 +6,9 @@ import { DeployApplication, RevertService } from "../../delivery/application/com
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import type { Command, CommandType, DecideContext, Decision } from "../../kernel/command.ts";
+import type { Command, DecideContext, Decision } from "../../kernel/command.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { RestoreVm } from "../../storage/vm-backup/commands.ts";
@@ -22,38 +21,30 @@ import { stopRefusal } from "./kept-running.ts";
 import { ownerships } from "./state.ts";
 import { ServiceRenamed } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
 /** Going back to what worked must not wait for a review. */
 const urgent = new Set<string>([RevertService.type, RollBackDeployment.type, RevertVm.type, RestoreVm.type]);
 
 const tables = [...new Set(objectKinds.flatMap((kind) => kind.tables))] as unknown as readonly Table[];
 
-export const withOwnerGuard = (registry: Registry, noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.roles.includes("operator") ? guarded(registry, type) : type)),
-});
-
-const guarded = (registry: Registry, type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context): Decision => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || context.actor.role !== "operator" || world.count(ownerships) === 0) return decision;
-    const futileStop = type.type === StopWorkload.type ? stopRefusal(world, command.id, context.actor.name) : null;
-    if (futileStop !== null && decision.events.length > 0) return futileStop;
-    const events = [...decision.events];
-    const announced = announcedObjects(command, decision.answer).flatMap((object) => {
-      const spec = kindNamed(object.kind)?.read(world, object.name);
-      return spec === undefined ? [] : { ...object, spec };
-    });
-    for (const { spec, ...object } of [...announced, ...changedObjects(registry, world, decision.events, context)]) {
-      const drift = decideDrift(world, object, spec, { command: type.type, isUrgent: urgent.has(type.type) });
-      if ("rejected" in drift) return drift;
-      events.push(...drift);
-    }
-    events.push(...followRename(world, events));
-    return command["dryRun"] === true ? decision : { ...decision, events };
-  },
-});
+export function guardOwners({ world, command, context, decision, registry }: Proposal): Decision {
+  if (context.actor.role !== "operator" || world.count(ownerships) === 0) return decision;
+  const futileStop = command.type === StopWorkload.type ? stopRefusal(world, command.id, context.actor.name) : null;
+  if (futileStop !== null && decision.events.length > 0) return futileStop;
+  const events = [...decision.events];
+  const announced = announcedObjects(command, decision.answer).flatMap((object) => {
+    const spec = kindNamed(object.kind)?.read(world, object.name);
+    return spec === undefined ? [] : { ...object, spec };
+  });
+  for (const { spec, ...object } of [...announced, ...changedObjects(registry, world, decision.events, context)]) {
+    const drift = decideDrift(world, object, spec, { command: command.type, isUrgent: urgent.has(command.type) });
+    if ("rejected" in drift) return drift;
+    events.push(...drift);
+  }
+  events.push(...followRename(world, events));
+  return command["dryRun"] === true ? decision : { ...decision, events };
+}
 
 /** An application's owner follows it to its new name. One command renames at most one application. */
 function followRename(world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {

@@ -8,7 +8,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { declarationRoutes } from "../../metal/fleet-file/routes.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { PauseReceiver, RemoveReceiver } from "../../monitoring/receiver/commands.ts";
-import { objectRegistry } from "../../registry.ts";
+import { registry } from "../../registry.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { memberOf, operator } from "../../testing/rules-bench.ts";
 import { RemovePool } from "../../workloads/pool/commands.ts";
@@ -19,9 +19,10 @@ import { WorkloadPurged } from "../../workloads/workload/events.ts";
 import { ApplyBench, blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { objectsIn } from "../testing/files.ts";
 import { RemoveOwner } from "./commands.ts";
-import { withOwnerGuard } from "./guard.ts";
 import { keptRunningLabel } from "./kept-running.ts";
 import { ownerships } from "./state.ts";
+import { guards } from "../../guards.ts";
+import { guardRule } from "../../kernel/guard.ts";
 
 const bob: Identity = { name: "bob", role: "operator" };
 const ann: Identity = { name: "ann@shop", role: "operator" };
@@ -101,9 +102,9 @@ describe("an object with an owner", () => {
 
   it("has drift when its machine is reverted, whose definition a member's command replaces later", () => {
     const rule = RevertVm.decidedBy(() => ({ events: [] }));
-    const [guarded] = withOwnerGuard(objectRegistry, { ...objectRegistry.nouns[0]!, commands: [rule] }).commands;
+    const decide = guardRule(guards, () => registry, rule);
     const revert = (keepDefinition: boolean) =>
-      guarded?.decide(bench.world, RevertVm.of("web.0.one", { keepDefinition }), { actor: bob, at: 1, bits: "" });
+      decide(bench.world, RevertVm.of("web.0.one", { keepDefinition }), { actor: bob, at: 1, bits: "" });
     expect([revert(false), revert(true)]).toMatchObject([
       { events: [{ type: "DriftRecorded", id: "workload/web" }] },
       { events: [] },

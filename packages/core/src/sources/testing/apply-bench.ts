@@ -3,7 +3,7 @@ import type { Choices } from "../../delivery/blueprint/parse.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
-import { objectRegistry } from "../../registry.ts";
+import { registry } from "../../registry.ts";
 import type { Consent } from "../../storage/consent/commands.ts";
 import { operator, type Done } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
@@ -35,7 +35,7 @@ export class ApplyBench extends OperationBench {
   /** Throws if the request as a whole is refused. */
   planned(texts: Texts, { as = operator, choices, ...options }: Options = {}): Planned & { readonly request: PlanRequest } {
     const request = { objects: objectsIn(texts, this.world, as, choices), ...options };
-    const planned = planObjects(objectRegistry, this.world, request, { actor: as, at: this.now, bits: "0".repeat(32) });
+    const planned = planObjects(registry, this.world, request, { actor: as, at: this.now, bits: "0".repeat(32) });
     if ("rejected" in planned) throw new Error(planned.message);
     return { ...planned, request };
   }

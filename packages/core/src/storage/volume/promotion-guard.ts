@@ -3,34 +3,24 @@
  * lets the instance start from the old primary's data, so each such volume must be named. Every way to settle a generation passes here.
  */
 import { agents, reportedIn } from "../../cluster/agent/state.ts";
-import { SettleGeneration } from "../../cluster/generation/commands.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
-import { reject, type CommandType } from "../../kernel/command.ts";
-import type { Noun } from "../../kernel/noun.ts";
+import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Consent } from "../consent/commands.ts";
 import { volumesInDoubt } from "./in-doubt.ts";
 import { showVolume } from "./show.ts";
 import { volumes } from "./state.ts";
+import type { Proposal } from "../../kernel/guard.ts";
 
-export const withPromotionGuard = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.type === SettleGeneration.type ? guarded(type) : type)),
-});
-
-const guarded = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    if ("rejected" in decision || decision.events.length === 0) return decision;
-    const { confirmVolumes = [] } = command as Consent;
-    const [first, ...others] = findInDoubt(world, context.at).filter((id) => !confirmVolumes.includes(id));
-    if (first === undefined) return decision;
-    const named = others.length === 0 ? first : `${first} and ${others.length} more`;
-    const message = `an agent that has not reported may have newer data of ${named}`;
-    return reject("conflict", message, "bring it back; or, to go on with data that may be old: aether agent abandon");
-  },
-});
+export function guardLostPromotions({ world, command, context, decision }: Proposal): Decision {
+  if (decision.events.length === 0) return decision;
+  const { confirmVolumes = [] } = command as Consent;
+  const [first, ...others] = findInDoubt(world, context.at).filter((id) => !confirmVolumes.includes(id));
+  if (first === undefined) return decision;
+  const named = others.length === 0 ? first : `${first} and ${others.length} more`;
+  const message = `an agent that has not reported may have newer data of ${named}`;
+  return reject("conflict", message, "bring it back; or, to go on with data that may be old: aether agent abandon");
+}
 
 function findInDoubt(world: World, now: number): readonly string[] {
   const generation = currentGeneration(world)?.generation;

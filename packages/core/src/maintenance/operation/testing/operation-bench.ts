@@ -5,7 +5,6 @@ import { agents, type AgentRow } from "../../../cluster/agent/state.ts";
 import { FeatureLevelRaised } from "../../../cluster/cluster/events.ts";
 import { members } from "../../../cluster/member/state.ts";
 import { clusterDomain } from "../../../cluster/nouns.ts";
-import { withAdminGuard } from "../../../identity/admin/guard.ts";
 import type { Command, Decision, Rejection } from "../../../kernel/command.ts";
 import type { Controller } from "../../../kernel/controller.ts";
 import { entryBytesMax, type DomainEvent, type Identity } from "../../../kernel/event.ts";
@@ -27,6 +26,8 @@ import type { OperationAnswer } from "../routes.ts";
 import { showOperation } from "../show.ts";
 import { operations, targetId, targets } from "../state.ts";
 import { ordersFor } from "../view.ts";
+import { guards } from "../../../guards.ts";
+import { withGuards } from "../../../kernel/guard.ts";
 
 export type Answer = Omit<OrderReceipt, "operation" | "step" | "attempt">;
 export const operationId = "0000abcd";
@@ -57,7 +58,7 @@ export class OperationBench {
     const followed = clusterDomain.nouns
       .filter(({ name }) => name === agents.name)
       .map((noun) => withDrainsFollowed(this.catalog.kinds, noun));
-    const replaced = [...own, ...followed.map(withAdminGuard)];
+    const replaced = [...own, ...followed.map((noun) => withGuards(guards, () => registry, noun))];
     this.#registry = makeRegistry(registry.nouns.map((noun) => replaced.find(({ name }) => name === noun.name) ?? noun));
     this.controllers = [...own.flatMap(({ controller }) => controller ?? []), agentController, disruptionController];
     this.world = makePlainWorld(this.#registry);

@@ -1,0 +1,52 @@
+/** What every command passes after its own rule, in this order. The first refusal is the answer (docs/internals/guards.md). */
+import { ConfigureCluster } from "./cluster/cluster/commands.ts";
+import { SettleGeneration } from "./cluster/generation/commands.ts";
+import { ApplyRestore } from "./cluster/restoration/commands.ts";
+import { guardVisitorAddresses } from "./delivery/application/balancer-guard.ts";
+import { OpenEntrance } from "./delivery/ingress/commands.ts";
+import { SetRouting } from "./delivery/routing/commands.ts";
+import { guardAdminActs } from "./identity/admin/guard.ts";
+import type { CommandType } from "./kernel/command.ts";
+import type { Guard } from "./kernel/guard.ts";
+import { AdvanceRollout } from "./maintenance/rollout/commands.ts";
+import { guardEntranceReach, guardNetworkSettings, guardRoutedPorts } from "./network/mode/guard.ts";
+import { explainObservedNode, guardObservedNodes } from "./sites/observer/guard.ts";
+import { guardSiteProfile } from "./sites/profile/gates.ts";
+import { ApplyObjects } from "./sources/apply/commands.ts";
+import { guardData } from "./sources/data-guard/guard.ts";
+import { ApplyGitCommit } from "./sources/git-source/commands.ts";
+import { guardRestoreFromGit } from "./sources/git-source/suspend-on-restore.ts";
+import { guardOwners } from "./sources/ownership/guard.ts";
+import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
+
+export const guards: readonly Guard[] = [
+  // Would it work? These complete the rule of a lower domain. They come first, because no permission would make the command right.
+  { check: guardLostPromotions, covers: only(SettleGeneration) },
+  { check: guardEntranceReach, covers: only(OpenEntrance) },
+  { check: guardRoutedPorts, covers: only(SetRouting) },
+  { check: guardNetworkSettings, covers: only(ConfigureCluster) },
+  { check: guardVisitorAddresses, covers: only(ConfigureCluster) },
+
+  // Does the site allow it? These bind admins too, so nobody is sent to an admin in vain. The profile may amend an operation's policy.
+  { check: guardSiteProfile, covers: (rule) => peoplesCommands(rule) || rule.type === AdvanceRollout.type },
+  { check: guardObservedNodes, covers: peoplesCommands, explain: explainObservedNode },
+
+  // May this person do it? That comes before the refusals which the person can lift alone.
+  { check: guardAdminActs, covers: peoplesCommands },
+
+  // Would a file undo it? These refuse, or record drift and suspend the source.
+  { check: guardOwners, covers: peoplesCommands, skipsPlanSteps: true },
+  { check: guardRestoreFromGit, covers: only(ApplyRestore) },
+
+  // Is data lost? This is last, so that it sees all events, and a person consents only to a command that nothing else refuses.
+  { check: guardData, covers: () => true, skipsPlanSteps: true },
+];
+
+function only({ type }: { readonly type: string }): Guard["covers"] {
+  return (rule) => rule.type === type;
+}
+
+/** The two commands that apply a plan are left out, because each of their steps is covered. */
+function peoplesCommands({ type, roles }: CommandType): boolean {
+  return roles.includes("operator") && type !== ApplyObjects.type && type !== ApplyGitCommit.type;
+}

@@ -1,0 +1,47 @@
+/** Runs guards behind rules (docs/internals/guards.md). ../guards.ts has the list. */
+import type { Command, CommandType, Decide, DecideContext, Decision, Rejection } from "./command.ts";
+import type { Noun } from "./noun.ts";
+import type { Registry } from "./registry.ts";
+import type { World } from "./world.ts";
+
+/** A command that its rule and all earlier guards have accepted. `world` is the state before its events. */
+export interface Proposal {
+  readonly world: World;
+  readonly command: Command;
+  readonly context: DecideContext;
+  readonly decision: Exclude<Decision, Rejection>;
+  readonly registry: Registry;
+}
+
+export interface Guard {
+  /** Returns the proposal's decision, an amended one, or a refusal. */
+  readonly check: (proposal: Proposal) => Decision;
+  readonly covers: (rule: CommandType) => boolean;
+  /** The guard is not asked about the single steps of a plan. */
+  readonly skipsPlanSteps?: true;
+  /** Gives the true cause where the rule has refused for a misleading one. */
+  readonly explain?: (world: World, command: Command, refusal: Rejection) => Rejection;
+}
+
+/** `registry` is a function, because the result is one of its nouns. */
+export const withGuards = (guards: readonly Guard[], registry: () => Registry, noun: Noun): Noun => ({
+  ...noun,
+  commands: noun.commands.map((rule) => ({ ...rule, decide: guardRule(guards, registry, rule) })),
+});
+
+export function guardRule(guards: readonly Guard[], registry: () => Registry, rule: CommandType): Decide<Command> {
+  const covering = guards.filter((guard) => guard.covers(rule));
+  return (world, command, context) => {
+    let decision = rule.decide(world, command, context);
+    if ("rejected" in decision) return explainRefusal(covering, world, command, decision);
+    for (const guard of covering) {
+      if (guard.skipsPlanSteps === true && context.isPlanStep === true) continue;
+      decision = guard.check({ world, command, context, decision, registry: registry() });
+      if ("rejected" in decision) return decision;
+    }
+    return decision;
+  };
+}
+
+const explainRefusal = (guards: readonly Guard[], world: World, command: Command, ofRule: Rejection): Rejection =>
+  guards.reduce((refusal, { explain }) => explain?.(world, command, refusal) ?? refusal, ofRule);
