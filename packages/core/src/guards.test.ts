@@ -177,3 +177,13 @@ it("each guard covers some command, and the last one covers all", () => {
   expect(guards.filter(({ covers }) => !rules.some(covers))).toEqual([]);
   expect(rules.filter((rule) => guards.at(-1)?.covers(rule) !== true)).toEqual([]);
 });
+
+it("a rule that does not find an observed node is answered with the true cause", () => {
+  const site = new Site();
+  const refusal = reject("not_found", "there is no such node", "see: aether node list");
+  const rule = StopWorkload.decidedBy(() => refusal);
+  const decide = guardRule(guards, () => registry, rule);
+  const askFor = (node: string) => decide(site.world, { type: rule.type, id: "db", node }, { actor: operator, at: 1, bits: "" });
+  expect(askFor("a2")).toMatchObject(refusedWith("a2 only observes"));
+  expect(askFor("a9")).toBe(refusal);
+});

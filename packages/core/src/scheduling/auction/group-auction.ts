@@ -1,4 +1,4 @@
-/** What an auction adds for the first instance of a group, which chooses the node for all (volume-group.ts). */
+/** What an auction adds for the first instance of a group, which chooses the node for all (storage/claim/volume-group.ts). */
 import type { Tally } from "../../workloads/auction/events.ts";
 import type { Reason } from "../../workloads/auction/reasons.ts";
 import { placements } from "../../workloads/placement/state.ts";

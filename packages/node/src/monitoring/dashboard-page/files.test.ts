@@ -40,7 +40,7 @@ it("the page takes no code from other packages than the paths of the API, and th
     /^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/(route|grammar)|workloads\/((artifact|secret)\/names|spec\/archives))\.ts$/,
     /^packages\/core\/src\/(storage\/consent\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
     /node_modules\/(preact|uplot|@xterm|@novnc|smol-toml|ignore|@noble\/hashes)\//,
-    /core\/src\/(workloads\/(names\/words|spec\/(limits|packed-headers))|network\/status\/wording|storage\/migration\/users-text)\.ts$/,
+    /core\/src\/(workloads\/(names\/words|spec\/(limits|packed-headers))|network\/status\/wording|migration\/volume\/users-text)\.ts$/,
     /kernel\/(programs\/fill-script|text\/shell-quote)\.ts$|^programs:packages\/node\/page\//,
     /node_modules\/(@codemirror|@lezer|@marijn|crelt|style-mod|w3c-keyname)\//,
   ];
