@@ -8,6 +8,7 @@ install();
 // The type check reads them.
 run("writing the stubs of released modules", ["packages/compat/src/stubs.ts"]);
 if (mode === "tools") run("installing the tools", ["scripts/tools/install.ts"]);
+else if (mode === "check") run("the check", ["scripts/check/main.ts", ...rest]);
 else if (mode === "watch") run("the tests", [vitest, "watch", "--project", "unit", ...rest]);
 else if (mode === "merge") run("merging the results", ["scripts/suites/merge.ts", ...rest]);
 else if (mode === "quick" && rest.length > 0) run("the tests", [vitest, "run", ...rest]);

@@ -1,6 +1,7 @@
 /** A job is one child process: a check, the build of an image, one process test file, or a batch of unit test files. */
+import { globSync } from "node:fs";
 import type { Suite } from "./suite.ts";
-import { kindOf, listTests } from "./tree.ts";
+import { kindOf, listTests, root } from "./tree.ts";
 
 export interface Job {
   readonly suite: string;
@@ -19,13 +20,25 @@ export interface Job {
 /** A test with a cluster waits for a third of its time, so two cores carry three. Emulated machines miss deadlines beside others. */
 export const costs = { light: 0.5, cluster: 1, core: 1.5, alone: Infinity } as const;
 
+/** The linter computes all types for its own rules, so it reports the compiler's errors too. Each file is under its nearest tsconfig.json. */
+export const lintArguments = ["node_modules/oxlint/bin/oxlint", "--type-check"];
+export const formatArguments = ["node_modules/oxfmt/bin/oxfmt", "--check"];
+
+/**
+ * The compiler is a Go program that keeps most of what it allocates, so collecting garbage as often as usual only costs time.
+ * Near the limit, Go collects sooner.
+ */
+export const checkEnvironment = { GOGC: "400", GOMEMLIMIT: "5GiB" };
+
+/** The stubs of released modules. git ignores them, so the linter takes them only by name. */
+export const listStubs = (): readonly string[] =>
+  globSync("packages/*/.compat/**/*.ts", { cwd: root }).filter((file) => !file.endsWith("/plain-names.ts"));
+
 /** Arguments of node. */
 export const checks: Readonly<Record<string, readonly string[]>> = {
-  lint: ["node_modules/oxlint/bin/oxlint", "--type-aware"],
-  types: ["node_modules/typescript/bin/tsc", "-p", "."],
-  "page-types": ["node_modules/typescript/bin/tsc", "-p", "packages/node/page"],
+  "types-and-lint": [...lintArguments, ".", ...listStubs()],
   "manual-words": ["scripts/lint/manual-words.ts"],
-  format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
+  format: formatArguments,
 };
 
 /** The names of the suite's checks, and its test files. */
@@ -45,6 +58,7 @@ export function makeJobs(
   parts: readonly string[],
   recorded: Readonly<Record<string, number>>,
   isShort: boolean,
+  workers = 2 * costs.core,
 ): Job[] {
   const kindOfPart = (part: string): Job["kind"] => (part in checks ? "check" : kindOf(part));
   const sumSeconds = (some: readonly string[]): number =>
@@ -60,7 +74,7 @@ export function makeJobs(
   });
 
   const units = parts.filter((part) => kindOfPart(part) === "unit");
-  const batches = splitIntoBatches(suite, units, sumSeconds);
+  const batches = splitIntoBatches(suite, units, sumSeconds, workers);
   const jobs = [
     ...batches.map((batch) => makeJob(`${batch[0]}${batch.length > 1 ? ` and ${batch.length - 1} more` : ""}`, "unit", batch)),
     ...parts.filter((part) => !units.includes(part)).map((part) => makeJob(part, kindOfPart(part), [part])),
@@ -78,9 +92,14 @@ function costOf(suite: Suite, kind: Job["kind"]): number {
 
 /**
  * Neighbours stay together, since they load the same modules. A batch of the first suite loads most of the sources, so that suite has few:
- * each takes a third of what is left, and the short last ones fill the workers' gaps.
+ * each takes one worker's share of what is left, and the short last ones fill the workers' gaps.
  */
-function splitIntoBatches(suite: Suite, files: readonly string[], sumSeconds: (files: readonly string[]) => number): string[][] {
+function splitIntoBatches(
+  suite: Suite,
+  files: readonly string[],
+  sumSeconds: (files: readonly string[]) => number,
+  workers: number,
+): string[][] {
   const batches: string[][] = [];
   let limitSeconds = batchSeconds;
   for (const [index, file] of files.entries()) {
@@ -89,7 +108,7 @@ function splitIntoBatches(suite: Suite, files: readonly string[], sumSeconds: (f
       last.push(file);
     } else {
       batches.push([file]);
-      if (suite.when === "first") limitSeconds = Math.max(batchSeconds, sumSeconds(files.slice(index)) / 3);
+      if (suite.when === "first") limitSeconds = Math.max(batchSeconds, sumSeconds(files.slice(index)) / workers);
     }
   }
   return batches;

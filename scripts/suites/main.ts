@@ -132,7 +132,7 @@ function planSuite(suite: Suite): SuiteRun {
       ),
   );
   const parts = wanted.filter((part) => !lacking.has(part));
-  return { suite, lacking, jobs: makeJobs(suite, parts, record.seconds, mode !== "all") };
+  return { suite, lacking, jobs: makeJobs(suite, parts, record.seconds, mode !== "all", workers) };
 }
 
 function formatPlan({ suite, jobs }: SuiteRun): string {

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
-import { checks, type Job } from "./jobs.ts";
+import { checkEnvironment, checks, type Job } from "./jobs.ts";
 import { endLeftovers, markedPath } from "./leftovers.ts";
 import { workFolder } from "./record.ts";
 import { root } from "./tree.ts";
@@ -52,7 +52,7 @@ export async function runJob(job: Job, stop: AbortSignal): Promise<JobResult> {
   const mark = randomUUID();
   const child = spawn(process.execPath, listArguments(job, report), {
     cwd: root,
-    env: { ...process.env, PATH: markedPath(mark) },
+    env: { ...(job.kind === "check" && checkEnvironment), ...process.env, PATH: markedPath(mark) },
     stdio: ["ignore", output, output],
     detached: true,
   });
