@@ -9,6 +9,7 @@ import { ownAnswers, pageType, passwordChallenge } from "../own-paths.ts";
 import { spellingPatterns } from "../path-spelling.ts";
 import { digestOf } from "../sticky-sessions.ts";
 import { toOneLine } from "./one-line-page.ts";
+import { cfg } from "./template.ts";
 
 type GateMaps = Readonly<Record<"gates" | "pages", Map<string, string>>>;
 
@@ -59,60 +60,67 @@ const networkKeys = (networks: readonly string[]): readonly string[] =>
 const has = (step: keyof typeof steps): string => `{ var(txn.steps) -m sub ${steps[step]} }`;
 const isListed = (step: keyof typeof steps, variable: string): string =>
   `{ var(txn.gate),concat(:${steps[step]}:,txn.${variable}),map_beg(gates.map) -m found }`;
-const refuse = (status: number, words: string, headers = ""): string =>
-  `http-request return status ${status} content-type text/plain string "${words}\\n"${headers}`;
 
 /** Sets `txn.gate`, `txn.steps` and `txn.address`. `fields`: the variable with the row, in which the gate begins at the field `first`. */
-const openingRules = (rule: string, fields: string, first: number, visitor: string): readonly string[] => [
-  `${rule} set-var(txn.gate) var(${fields}),field(${first},|) if { var(${fields}),field(${first},|) -m len gt 1 }`,
-  `${rule} set-var(txn.steps) var(${fields}),field(${first + 1},|) if { var(txn.gate) -m found }`,
-  `${rule} set-var(txn.address) ${visitor},regsub(^::ffff:,,i),ipmask(32,128),hex if ${has("allow")} || ${has("maintenance")}`,
-  `${rule} set-var-fmt(txn.address) %[var(txn.address),length]:%[var(txn.address)] if { var(txn.address) -m found }`,
-];
+const openingRules = (rule: string, fields: string, first: number, visitor: string): string => cfg`
+  ${rule} set-var(txn.gate) var(${fields}),field(${first},|) if { var(${fields}),field(${first},|) -m len gt 1 }
+  ${rule} set-var(txn.steps) var(${fields}),field(${first + 1},|) if { var(txn.gate) -m found }
+  ${rule} set-var(txn.address) ${visitor},regsub(^::ffff:,,i),ipmask(32,128),hex if ${has("allow")} || ${has("maintenance")}
+  ${rule} set-var-fmt(txn.address) %[var(txn.address),length]:%[var(txn.address)] if { var(txn.address) -m found }
+`;
 
-/** An address or a login that cannot be read leaves its variable unset. That matches no key, and so closes the gate. */
-export function requestGateRules(): readonly string[] {
-  const set = (name: string, rest: string): string => `http-request set-var(txn.${name}) ${rest}`;
-  const field = (at: number): string => `var(txn.options),field(${at},|)`;
+export function requestGateRules(): string {
+  const salt = "var(txn.options),field(7,|)";
+  const retryAfter = "var(txn.options),field(8,|)";
+  const errorPage = "var(txn.options),field(9,|)";
+  const maintenancePage = "var(txn.options),field(10,|)";
   const { ambiguous, segmentSuffix, slashes } = spellingPatterns;
   const canonical = `'path,regsub("${segmentSuffix}",,gi),url_dec,lower,regsub("${slashes}",/,g),bytes(0,256),concat(/),hex'`;
-  const notice = ` hdr retry-after %[${field(8)}] hdr cache-control no-store`;
+  const misspelled = plainText(ownAnswers.ambiguousPath);
+  const loginDigest = `'req.fhdr(authorization),regsub("^basic +",,i),rtrim(=),concat(,txn.secret_salt),sha2(256),hex'`;
+  const challenge = `${plainText(ownAnswers.unauthorized)} hdr www-authenticate '${passwordChallenge}'`;
+  const ownPage = `content-type "${pageType}" lf-string %[${maintenancePage},map(pages.map),b64dec]`;
+  const notice = `hdr retry-after %[${retryAfter}] hdr cache-control no-store`;
   const inMaintenance = `${has("maintenance")} !${isListed("maintenance", "address")}`;
-  const misspelled = refuse(400, ownAnswers.ambiguousPath);
-  const shadowHosts = ["str(),", "var(txn.name),hex,", 'var(txn.name),regsub("^[^.]+[.]",*.),hex,'];
-  return [
-    // The forwarding rules have just written the visitor's address into this header.
-    ...openingRules("http-request", "txn.options", 5, "req.fhdr(x-real-ip)"),
-    `${misspelled} if ${has("spelling")} { path -m reg -i '${ambiguous}' }`,
-    set("canonical", `${canonical} if ${has("spelling")}`),
-    `${misspelled} if ${has("spelling")} !{ var(txn.canonical) -m found }`,
-    ...shadowHosts.flatMap((host) => [
-      set("shadow", `'${host}concat(:,txn.canonical)' if ${has("spelling")}`),
-      `${misspelled} if ${has("spelling")} ${isListed("spelling", "shadow")}`,
-    ]),
-    `${refuse(403, ownAnswers.forbidden)} if ${has("allow")} !${isListed("allow", "address")}`,
-    `${refuse(503, ownAnswers.noPasswords)} if ${has("closed")}`,
-    set("secret_salt", `${field(7)} if ${has("password")}`),
-    set(
-      "login",
-      `'req.fhdr(authorization),regsub("^basic +",,i),rtrim(=),concat(,txn.secret_salt),sha2(256),hex' if ${has("password")}`,
-    ),
-    `${refuse(401, ownAnswers.unauthorized, ` hdr www-authenticate '${passwordChallenge}'`)} if ${has("password")} !${isListed("password", "login")}`,
-    `http-request del-header authorization if ${has("password")}`,
-    `http-request return status 503 content-type "${pageType}" lf-string %[${field(10)},map(pages.map),b64dec]${notice} ` +
-      `if ${inMaintenance} { ${field(10)} -m len gt 1 }`,
-    `${refuse(503, ownAnswers.maintenance, notice)} if ${inMaintenance}`,
-    set("error_page", `${field(9)} if { var(txn.gate) -m found } { ${field(9)} -m len gt 1 }`),
-  ];
+  return cfg`
+    # The gate is ID|STEPS|SALT|RETRY|ERROR|MAINTENANCE. The rules above have written the address of the visitor into X-Real-IP.
+    ${openingRules("http-request", "txn.options", 5, "req.fhdr(x-real-ip)")}
+
+    # Refuse another spelling of a guarded path: of any host, of this host, or of its wildcard.
+    http-request return status 400 ${misspelled} if ${has("spelling")} { path -m reg -i '${ambiguous}' }
+    http-request set-var(txn.canonical) ${canonical} if ${has("spelling")}
+    http-request return status 400 ${misspelled} if ${has("spelling")} !{ var(txn.canonical) -m found }
+    http-request set-var(txn.shadow) 'str(),concat(:,txn.canonical)' if ${has("spelling")}
+    http-request return status 400 ${misspelled} if ${has("spelling")} ${isListed("spelling", "shadow")}
+    http-request set-var(txn.shadow) 'var(txn.name),hex,concat(:,txn.canonical)' if ${has("spelling")}
+    http-request return status 400 ${misspelled} if ${has("spelling")} ${isListed("spelling", "shadow")}
+    http-request set-var(txn.shadow) 'var(txn.name),regsub("^[^.]+[.]",*.),hex,concat(:,txn.canonical)' if ${has("spelling")}
+    http-request return status 400 ${misspelled} if ${has("spelling")} ${isListed("spelling", "shadow")}
+
+    # An address or a login that cannot be read leaves its variable unset. That matches no key, and so closes the gate.
+    http-request return status 403 ${plainText(ownAnswers.forbidden)} if ${has("allow")} !${isListed("allow", "address")}
+    http-request return status 503 ${plainText(ownAnswers.noPasswords)} if ${has("closed")}
+    http-request set-var(txn.secret_salt) ${salt} if ${has("password")}
+    http-request set-var(txn.login) ${loginDigest} if ${has("password")}
+    http-request return status 401 ${challenge} if ${has("password")} !${isListed("password", "login")}
+    http-request del-header authorization if ${has("password")}
+
+    # The pages for maintenance and for errors.
+    http-request return status 503 ${ownPage} ${notice} if ${inMaintenance} { ${maintenancePage} -m len gt 1 }
+    http-request return status 503 ${plainText(ownAnswers.maintenance)} ${notice} if ${inMaintenance}
+    http-request set-var(txn.error_page) ${errorPage} if { var(txn.gate) -m found } { ${errorPage} -m len gt 1 }
+  `;
 }
 
-/** Takes the gate off the row in `txn.pool`, which is ROW|GATE. */
-export const connectionGateRules = (): readonly string[] => [
-  ...openingRules("tcp-request content", "txn.pool", 2, "src"),
-  `tcp-request content reject if ${has("allow")} !${isListed("allow", "address")}`,
-  `tcp-request content reject if ${has("maintenance")} !${isListed("maintenance", "address")}`,
-  "tcp-request content set-var(txn.pool) var(txn.pool),field(1,|) if { var(txn.gate) -m found }",
-];
+export const connectionGateRules = (): string => cfg`
+  # A row with a gate is ROW|GATE.
+  ${openingRules("tcp-request content", "txn.pool", 2, "src")}
+  tcp-request content reject if ${has("allow")} !${isListed("allow", "address")}
+  tcp-request content reject if ${has("maintenance")} !${isListed("maintenance", "address")}
+  tcp-request content set-var(txn.pool) var(txn.pool),field(1,|) if { var(txn.gate) -m found }
+`;
+
+export const plainText = (words: string): string => `content-type text/plain string "${words}\\n"`;
 
 /** The body of an error of the proxy: the route's page, or else these words, and the end of the line. */
 export const errorBody = (words: string): string =>

@@ -104,9 +104,6 @@ export function buildLayout(
   return { servers, maps: { ...maps, ...gateMaps, lanes: http2Pools, challenges: new Map(answers) } };
 }
 
-/** How {@link withOptions} begins the row of a route whose only option is the redirect to HTTPS. */
-export const onlyHttpsOption = "s|-|-|";
-
 /**
  * Returns "HTTPS|HOST|PREFIX|ROW" for a route that redirects, strips its path or has a gate, and otherwise the row as it is.
  * HTTPS is "s" for a redirect to HTTPS. HOST is the host to redirect to and PREFIX the path to strip, both in Base64.
