@@ -5,7 +5,7 @@ import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
 import { neutralSitesRule } from "./neutral-sites.js";
-import { noProgramsInStringsRule } from "./programs.js";
+import { noProgramsInStringsRule, scriptValuesRule } from "./programs.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
@@ -324,6 +324,7 @@ export default {
     "no-copies": noCopiesRule,
     "no-bare-levels": noBareLevelsRule,
     "no-programs-in-strings": noProgramsInStringsRule,
+    "script-values": scriptValuesRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
     "one-value-a-statement": oneValueAStatementRule,

@@ -28,6 +28,9 @@ const privateWordRule = "aether(no-private-words)";
 
 const statements = (count: number): string => "step();\n".repeat(count);
 const comments = (count: number): string => "// A reason.\n/**\n * Another reason.\n */\n".repeat(count);
+/** The example is its own script, which asks for `folder`. */
+const fillOwnFile = (values: string): string =>
+  `// : "\${folder?}"\nconst text = embed(url, "./own.ts"); fillScript(text, ${values});`;
 
 const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
   "aether(no-bare-levels)": [
@@ -55,6 +58,15 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "refuses JavaScript", source: 'run("console.log(process.argv[1])");', complaint: "a file of its own" },
     { title: "allows a command line", source: `run('cd "$0" && exec "$@"');` },
     { title: "allows a hint", source: 'hint("wait for it; do not stop it until it is done");' },
+  ],
+  "aether(script-values)": [
+    {
+      title: "refuses a misspelt value",
+      source: fillOwnFile("{ foldr: 1 }"),
+      path: "packages/store/src/a/own.ts",
+      complaint: "folder, foldr",
+    },
+    { title: "accepts the right one", source: fillOwnFile("{ folder: 1 }"), path: "packages/store/src/b/own.ts" },
   ],
   "aether(one-value-a-statement)": [
     { title: "refuses a packed declaration", source: "const [low, high] = [1, 2];", complaint: "one statement for each" },
