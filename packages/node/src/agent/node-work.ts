@@ -23,7 +23,7 @@ import { Deadman } from "./fencing/deadman/deadman.ts";
 import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
 import { LazyNetwork } from "./network/lazy-network.ts";
-import { LazyLinks } from "./network/tasks/lazy-links.ts";
+import { lazyLinks, type FindLinks } from "./network/tasks/lazy-links.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import { closeMs, everyMs, firstSampleMs, pressureGraceMs, pressureRestFactor, restFactor } from "./node-work-times.ts";
 import type { Orders, Work } from "./ports.ts";
@@ -71,7 +71,7 @@ export class NodeWork implements Work {
   readonly runtimes: Runtimes;
   readonly #options: NodeWorkOptions;
   readonly #store: TaskStore;
-  readonly #links: LazyLinks;
+  readonly #findLinks: FindLinks;
   readonly #needs: Needs;
   readonly #risks: Risks;
   readonly meter: Meter;
@@ -136,7 +136,7 @@ export class NodeWork implements Work {
     const hasInterfaces = (): boolean => this.#supervisor.tasks.some(hasOwnInterface);
     this.network = new LazyNetwork({ ...options, hasInterfaces, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
     const ofNode = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
-    this.#links = new LazyLinks({ ...ofNode, network: this.network });
+    this.#findLinks = lazyLinks({ ...ofNode, network: this.network });
     this.#replicator = new LazyReplicator({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     runtimes.tryNetwork = this.network.tryInterface;
     runtimes.nodeLabels = () => ownView(this.#view, options.node)?.labels ?? {};
@@ -196,7 +196,7 @@ export class NodeWork implements Work {
       ...options,
       names: this.names,
       privatePorts: this.privatePorts,
-      linksOf: this.#links.of,
+      linksOf: this.#findLinks,
       store: this.#store,
       runtimes,
       secrets,
@@ -223,7 +223,7 @@ export class NodeWork implements Work {
       resources: this.#resources,
       secrets: this.#resources,
       runtimeOf: this.runtimes.of,
-      linksOf: this.#links.of,
+      linksOf: this.#findLinks,
       checkHealth: (task, signal, kind) =>
         checkHealth(
           this.network.withSource(this.#bridged.locate(task)),
@@ -387,7 +387,7 @@ export class NodeWork implements Work {
     };
     const ofNode = { ...this.#options, link, dataDir: this.#options.folder.path, runtimes, launcher: runtimes.launcher };
     const ofDriver = { ...ofNode, view: () => this.#view, copied: this.#replicator.idle };
-    return openMigrations(ports, { ...ofDriver, linksOf: this.#links.of }, (orders) => this.obey(orders));
+    return openMigrations(ports, { ...ofDriver, linksOf: this.#findLinks }, (orders) => this.obey(orders));
   }
 
   #replicate({ view, settled }: Orders): void {

@@ -15,6 +15,7 @@ import {
   type NetworkSettings,
 } from "@aether/core/internal/network/protocol/view-key";
 import { ownNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
+import { Lazy } from "../lazy.ts";
 import { hostInterface } from "../host-interface.ts";
 import type { NodeWorkOptions } from "../node-work-options.ts";
 import type { Orders, View } from "../ports.ts";
@@ -52,7 +53,8 @@ export class LazyNetwork {
   #given: Partial<HostEnvironment> = {};
   #view: Pick<View, "epoch" | "things"> | undefined;
   #network: NodeNetwork | undefined;
-  #loading: Promise<void> | undefined;
+  /** A network that is removed gets a new one. */
+  #loader = new Lazy(() => this.#openNetwork());
   #removal: Promise<void> = Promise.resolve();
   #isOnLoopback = false;
   #isOff = false;
@@ -75,7 +77,7 @@ export class LazyNetwork {
     this.#isOff = this.settings === undefined && orders.settled && view.refused.length === 0;
     if (this.settings === undefined) return this.#removeIfOff();
     this.#isRemoved = false;
-    if (this.#loading === undefined) void this.#load();
+    if (!this.#loader.isRequested) void this.#load();
     else void this.#network?.obey(view);
   }
 
@@ -170,7 +172,7 @@ export class LazyNetwork {
 
   async close(): Promise<void> {
     this.#isOff = false;
-    await Promise.all([this.#loading, this.#removal, this.#settled.close()]);
+    await Promise.all([this.#loader.settled(), this.#removal, this.#settled.close()]);
     await this.#network?.close();
   }
 
@@ -178,13 +180,13 @@ export class LazyNetwork {
   #removeIfOff(): void {
     if (!this.#isOff || this.#isRemoved || this.clear === undefined || this.#options.hasInterfaces()) return;
     this.#isRemoved = true;
-    this.#removal = Promise.all([this.#removal, this.#loading])
+    this.#removal = Promise.all([this.#removal, this.#loader.settled()])
       .then(() => this.#remove())
       .catch((error: unknown) => {
         this.#isRemoved = false;
         this.#options.log.warn("network-not-removed", { why: errorText(error) });
       });
-    this.#loading = undefined;
+    this.#loader = new Lazy(() => this.#openNetwork());
   }
 
   async #remove(): Promise<void> {
@@ -196,11 +198,7 @@ export class LazyNetwork {
   }
 
   #load(): Promise<void> {
-    this.#loading ??= this.#openNetwork().catch((error: unknown) => {
-      this.#loading = undefined;
-      this.#options.log.warn("network-not-opened", { why: errorText(error) });
-    });
-    return this.#loading;
+    return this.#loader.load().catch((error: unknown) => this.#options.log.warn("network-not-opened", { why: errorText(error) }));
   }
 
   async #openNetwork(): Promise<void> {

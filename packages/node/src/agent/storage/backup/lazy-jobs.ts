@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
+import { Lazy } from "../../lazy.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -12,9 +13,8 @@ import type { VolumeJobs } from "./jobs.ts";
 export class LazyJobs {
   readonly #ports: JobPorts;
   readonly #hadJobs: boolean;
+  readonly #jobs = new Lazy<VolumeJobs>(() => import("./jobs.ts").then(({ VolumeJobs }) => VolumeJobs.open(this.#ports)));
   #orders: Orders | undefined;
-  #jobs: VolumeJobs | undefined;
-  #loading: Promise<void> | undefined;
 
   constructor(ports: JobPorts) {
     this.#ports = ports;
@@ -22,39 +22,31 @@ export class LazyJobs {
   }
 
   obey(orders: Orders): void {
-    const isNewView = this.#loading === undefined && orders.view !== this.#orders?.view;
+    const isNewView = orders.view !== this.#orders?.view;
     this.#orders = orders;
-    this.#jobs?.obey(orders);
-    if (isNewView && (this.#hadJobs || jobsInView.entries(orders.view).length > 0)) this.#loading = this.#load();
+    this.tasksChanged();
+    if (this.#jobs.isRequested || !isNewView) return;
+    if (this.#hadJobs || jobsInView.entries(orders.view).length > 0)
+      this.#jobs.load().catch((error: unknown) => this.#ports.log.warn("volume-jobs-stuck", { why: reasonOf(error) }));
   }
 
   tasksChanged(): void {
-    if (this.#orders !== undefined) this.#jobs?.obey(this.#orders);
+    const orders = this.#orders;
+    if (orders !== undefined) this.#jobs.update((jobs) => jobs.obey(orders));
   }
 
   async readBackup(request: BackupRequest): Promise<Execution> {
-    await this.#loading;
-    if (this.#jobs === undefined) throw new Error(`this node has no job ${request.job}`);
-    return this.#jobs.readBackup(request);
+    const jobs = await this.#jobs.settled();
+    if (jobs === undefined) throw new Error(`this node has no job ${request.job}`);
+    return jobs.readBackup(request);
   }
 
   get states(): VolumeJobs["states"] {
-    return this.#jobs?.states ?? {};
+    return this.#jobs.part?.states ?? {};
   }
 
   async close(): Promise<void> {
     this.#orders = undefined;
-    await this.#loading;
-    await this.#jobs?.close();
-  }
-
-  async #load(): Promise<void> {
-    try {
-      this.#jobs = await (await import("./jobs.ts")).VolumeJobs.open(this.#ports);
-      this.tasksChanged();
-    } catch (error) {
-      this.#ports.log.warn("volume-jobs-stuck", { why: reasonOf(error) });
-      this.#loading = undefined;
-    }
+    await (await this.#jobs.retire())?.close();
   }
 }

@@ -4,6 +4,7 @@ import { migrationsInView } from "@aether/core/internal/migration/vm/view-key";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import type { WebSocket } from "ws";
+import { Lazy } from "../../lazy.ts";
 import type { Orders, View, Work } from "../../ports.ts";
 import type { MigrationOrder } from "../streams/hop.ts";
 import { reasonOf } from "../tasks/record.ts";
@@ -23,10 +24,9 @@ export class LazyMigrations {
   readonly #ports: LazyPorts;
   readonly #obeyAgain: (orders: Orders) => void;
   readonly #abandoned = new Set<string>();
+  readonly #migrations = new Lazy(() => this.#open());
   #orders: Orders | undefined;
   #adjusted: { readonly of: View; readonly view: View; readonly hasMigrations: boolean } | undefined;
-  #migrations: Migrations | undefined;
-  #loading: Promise<void> | undefined;
 
   /** `obeyAgain` is called when the same orders mean something new for the tasks. */
   constructor(ports: LazyPorts, obeyAgain: (orders: Orders) => void) {
@@ -46,23 +46,23 @@ export class LazyMigrations {
 
   tasksChanged(): void {
     if (this.#orders === undefined) return;
-    this.#migrations?.obey(this.#orders);
-    if (this.#loading !== undefined || !levelSupports(this.#orders.view.level, "liveMigration")) return;
+    this.#migrations.update((migrations) => this.#orders && migrations.obey(this.#orders));
+    if (this.#migrations.isRequested || !levelSupports(this.#orders.view.level, "liveMigration")) return;
     if (this.#adjusted?.hasMigrations === true || this.#ports.tasks().some(({ template }) => template.vm?.engine === "qemu"))
-      this.#loading = this.#load();
+      this.#migrations.load().catch((error: unknown) => this.#ports.log.warn("migration-stuck", { why: reasonOf(error) }));
   }
 
   /** Adds receipts and machines' records. A machine on its way here counts as its migration: as a placement it would be a stray. */
   addTo(seen: Observed): Observed {
-    if (this.#orders === undefined || this.#loading === undefined) return seen;
+    if (this.#orders === undefined || !this.#migrations.isRequested) return seen;
     const { view } = this.#orders;
     const states = { ...seen.states };
     const renamed = new Map<string, string>();
-    for (const [id, receipt] of this.#migrations?.receipts ?? []) states[migrationsInView.key(id)] = receipt;
+    for (const [id, receipt] of this.#migrations.part?.receipts ?? []) states[migrationsInView.key(id)] = receipt;
     for (const { id, incoming } of this.#ports.tasks()) {
       // A report of `starting` would take the instance out of its routes, and compete with the guest's resumption.
       if (incoming !== undefined && this.#ports.recordOf(id)?.stage === "launched") delete states[placementsInView.key(id)];
-      const machine = this.#migrations?.machineOf(id);
+      const machine = this.#migrations.part?.machineOf(id);
       const report = states[placementsInView.key(id)] as PlacementReport | undefined;
       if (machine !== undefined && report?.phase === "running") states[placementsInView.key(id)] = { ...report, machine };
     }
@@ -73,28 +73,21 @@ export class LazyMigrations {
   }
 
   accept(ws: WebSocket, order: MigrationOrder): void {
-    if (this.#migrations === undefined) throw new Error("its view has no migration");
-    this.#migrations.accept(ws, order);
+    if (this.#migrations.part === undefined) throw new Error("its view has no migration");
+    this.#migrations.part.accept(ws, order);
   }
 
   async close(): Promise<void> {
     this.#orders = undefined;
-    await this.#loading;
-    await this.#migrations?.close();
+    await (await this.#migrations.retire())?.close();
   }
 
-  async #load(): Promise<void> {
+  #open(): Promise<Migrations> {
     const abandon = (placement: string): void => {
       this.#abandoned.add(placement);
       this.#adjusted = undefined;
       if (this.#orders !== undefined) this.#obeyAgain(this.#orders);
     };
-    try {
-      this.#migrations = await this.#ports.load({ ...this.#ports, abandon });
-      this.tasksChanged();
-    } catch (error) {
-      this.#ports.log.warn("migration-stuck", { why: reasonOf(error) });
-      this.#loading = undefined;
-    }
+    return this.#ports.load({ ...this.#ports, abandon });
   }
 }
