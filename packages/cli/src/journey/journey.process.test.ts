@@ -307,7 +307,7 @@ function failures(): void {
   step("a node dies, and the application serves again without it", async () => {
     const nodes = [await journey.nodeOf("api"), await journey.nodeOf("cache"), "n1", "n2"];
     const node = nodes.find((one) => one !== home)!;
-    await journey.killNode(node);
+    await journey.operator.killNode(node);
     await forgiveOutage();
     await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
     await forgiveOutage();

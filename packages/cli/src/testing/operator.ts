@@ -163,6 +163,15 @@ export class Operator {
     await awaitEnd(record.process, 10_000);
   }
 
+  /** SIGKILL for a node's member, its agent, its proxy and all that runs there. */
+  async killNode(name: string): Promise<void> {
+    const agent = this.instances("agent-instances").find((one) => one.name === name)?.process;
+    if (!agent) throw new Error(`${name} has no agent`);
+    signalProcess(agent, "SIGKILL");
+    await Promise.all([awaitEnd(agent, 10_000), this.killMember(name)]);
+    await endWorkIn(join(this.clusterFolder, "agents", name, "data"), "kill");
+  }
+
   /** Another AETHER_HOME with the same contexts, to be somebody else in. */
   copyContexts(change: (config: string) => string): string {
     const home = join(this.folder, "another-home");

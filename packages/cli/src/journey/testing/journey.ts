@@ -8,12 +8,10 @@ import type { EntranceShown } from "@aether/core/internal/delivery/ingress/route
 import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { DebianRoot } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import { isAlive, parseProcess, signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
-import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { parse, stringify } from "smol-toml";
 import { expect } from "vitest";
 import { clusterFileTemplate } from "@aether/core/internal/config/template";
-import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { Operator } from "../../testing/operator.ts";
 import { restartDaemon } from "../../testing/restart-daemon.ts";
@@ -123,15 +121,6 @@ export class Journey {
     const root = new DebianRoot(join(this.operator.folder, "disks", node), repository);
     await restartDaemon(this.operator, "agent-instances", node, { AETHER_ROOT: root.path, AETHER_REBOOT: "/bin/false" });
     return root;
-  }
-
-  /** Its member, its agent, its proxy and all that runs there. */
-  async killNode(name: string): Promise<void> {
-    const agent = this.operator.instances("agent-instances").find((one) => one.name === name)?.process;
-    if (!agent) throw new Error(`${name} has no agent`);
-    signalProcess(agent, "SIGKILL");
-    await Promise.all([awaitEnd(agent, 10_000), this.operator.killMember(name)]);
-    await endWorkIn(this.#dataOf(name), "kill");
   }
 
   #dataOf = (node: string): string => join(this.operator.clusterFolder, "agents", node, "data");

@@ -39,6 +39,9 @@ case $2 in
     mount -t tmpfs -o mode=755 tmpfs dev
     # A machine gets device files of its own. Through a bind mount, a change of their owner would reach those of this computer.
     for device in null zero full random urandom tty; do cp -a /dev/$device dev/$device; done
+    # All machines see this folder, as if they had mounted it from a file server.
+    mkdir -p "$lab/shared" srv/lab
+    mount --bind "$lab/shared" srv/lab
     withheld=-sys_time,-sys_module,-sys_rawio,-sys_boot,-syslog,-audit_control,-audit_read
     if [ -d "$machine/engine" ]; then
       # The engines and ufw set the values below /proc/sys/net, which belong to the machine's own network namespace.

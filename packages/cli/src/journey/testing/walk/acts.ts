@@ -1,0 +1,366 @@
+/** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
+import { volumeOf } from "./blueprint.ts";
+import * as expected from "./model.ts";
+import type { Application, Model, Store } from "./model.ts";
+import { interrupted, overlapping, type Move } from "./move.ts";
+import * as operator from "./procedures.ts";
+import { membersMax } from "./site.ts";
+
+const always = (): boolean => true;
+const isDeployed = ({ presence }: Application): boolean => presence === "deployed";
+/** No deployment waits. */
+const isSettled = (application: Application): boolean => isDeployed(application) && !application.isReleaseQueued;
+const canMigrate = (application: Application): boolean => expected.shouldServe(application, "web");
+const isAllSettled = (model: Model): boolean => expected.listDeployed(model).every(isSettled);
+const forgetReplaced = (_: Application, model: Model): void => expected.forgetReplaced(model);
+const anyAbsence = ["drained", "dead"] as const;
+
+const deploy: Move = { when: canMigrate, expect: expected.release, run: operator.deploy };
+
+const deployBad = (fault: "web" | "migrate"): Move => ({
+  when: canMigrate,
+  // The manual does not say whether a rollback after a failed release goes back further.
+  expect: (application) => (application.previousRelease = null),
+  run: (scene) => operator.deploy(scene, { fault }),
+});
+
+const scale: Move = {
+  when: isSettled,
+  expect: (application) => expected.change(application, { instances: application.settings.instances === 1 ? 2 : 1 }),
+  run: ({ aether, name, after }) => aether(`app scale ${name}/web --instances ${after.settings.instances}`),
+};
+
+const stop = (what: "worker" | "database" | "all"): Move => ({
+  when: (application) => isSettled(application) && (application.stopped === "nothing" || what === "all"),
+  expect: (application) => (application.stopped = what),
+  run({ aether, name, before }) {
+    const targets = { all: name, worker: `${name}/worker`, database: `${name}/${before.settings.databaseName}` };
+    return aether(`app stop ${targets[what]}`);
+  },
+});
+
+const changeSecret: Move = {
+  when: isDeployed,
+  expect: (application, { period }) => expected.change(application, { key: period }),
+  run: (scene) => operator.setKey(scene, scene.after),
+};
+
+const rename = (setting: "name" | "databaseName", prefix: string): Move => ({
+  when: isDeployed,
+  worksWhile: anyAbsence,
+  expect(application, { period }) {
+    application.followsGit = false;
+    expected.change(application, { [setting]: `${prefix}${period}` });
+  },
+  async run(scene) {
+    const { aether, name, before, after } = scene;
+    await operator.leaveGit(scene);
+    await aether(
+      `app rename ${setting === "name" ? name : `${name}/${before.settings.databaseName}`} ${after.settings[setting]}`,
+    );
+  },
+});
+
+const backUpVolume = (store: Store): Move => ({
+  when: isDeployed,
+  worksWhile: ["drained"],
+  expect(application, { period }) {
+    application.newestBackups = { ...application.newestBackups, [store]: expected.cutDuring(application.data[store], period) };
+  },
+  run: ({ aether, before }) => aether(`volume backup create ${volumeOf(before, store)}`),
+});
+
+const restoreVolume = (store: Store, flags = ""): Move => ({
+  when: (application) => isSettled(application) && store in application.newestBackups,
+  expect: (application, model) => expected.restore(application, { [store]: application.newestBackups[store] }, model),
+  run: ({ aether, before }) => aether(`volume restore ${volumeOf(before, store)} --yes${flags}`),
+});
+
+const backUpApplication: Move = {
+  when: isDeployed,
+  worksWhile: ["drained"],
+  expect: expected.backUp,
+  run: ({ aether, name, model }) =>
+    aether(`app backup create ${name}`, { keep: { field: "id", variable: `backup${model.period}` } }),
+};
+
+/** `index` counts as in `Array.at`. */
+const restoreApplication = (index: number): Move => ({
+  when: (application) => isSettled(application) && application.backups.at(index) !== undefined,
+  expect(application, model) {
+    const backup = application.backups.at(index)!;
+    backup.isProven = true;
+    expected.restore(application, backup.data, model);
+    if (backup.hasReports !== application.hasReports) application.replaced = {};
+    application.hasReports ||= backup.hasReports;
+  },
+  run: (scene) => operator.restoreApplication(scene, scene.before, scene.before.backups.at(index)!),
+});
+
+const restoreCluster = (index: number): Move => ({
+  when: (_, model) => isAllSettled(model) && model.clusterBackups.length > 0,
+  disturbsAll: true,
+  expect: (_, model) => expected.restoreCluster(model, model.clusterBackups.at(index)!),
+  run: (scene) => operator.restoreCluster(scene, scene.model.clusterBackups.at(index)!),
+});
+
+const migrate = (store: Store): Move => ({
+  when: isDeployed,
+  expect: (application) => (application.replaced = {}),
+  run: (scene) => operator.migrate(scene, ({ fullName }) => fullName === volumeOf(scene.before, store)),
+});
+
+const drain = (store: Store): Move => ({
+  when: (_, { away }) => away === "none",
+  disturbsAll: true,
+  expect: (_, model) => (model.away = "drained"),
+  async run({ aether, nodes, before }) {
+    const name = await nodes.findHome(volumeOf(before, store));
+    nodes.away = { name, how: "drained" };
+    await aether(`node drain ${name} --yes`);
+  },
+});
+
+const killNode = (store: Store): Move => ({
+  when: (_, { away }) => away === "none",
+  disturbsAll: true,
+  expect: (_, model) => (model.away = "dead"),
+  run: async ({ nodes, before }) => nodes.kill(await nodes.findHome(volumeOf(before, store))),
+});
+
+const addNode: Move = {
+  when: (_, { members }) => members < membersMax,
+  expect: (_, model) => (model.members += 1),
+  run: (scene) => operator.scaleMembers(scene, scene.model.members),
+};
+
+const killLeader: Move = { when: always, run: operator.killLeader };
+
+/** Whether the loss of any node leaves no volume without a backup. */
+function isBackedUp(application: Application): boolean {
+  const newest = application.backups.at(-1);
+  return application.presence === "absent" || (isSettled(application) && newest?.hasReports === application.hasReports);
+}
+
+export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
+  create: {
+    same: {
+      when: (application) => !isDeployed(application),
+      expect: expected.release,
+      run: (scene) => operator.create(scene, scene.after),
+    },
+    other: {
+      when: ({ presence }) => presence === "absent",
+      expect(application, model) {
+        Object.assign(application, expected.newApplication(`wiki${model.period}`));
+        expected.release(application, model);
+      },
+      run: (scene) => operator.create(scene, scene.after),
+    },
+  },
+  deploy: {
+    plain: {
+      ...deploy,
+      when: (application) =>
+        canMigrate(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
+    },
+    canary: {
+      when: (application) => canMigrate(application) && !application.followsGit,
+      expect: expected.release,
+      async run(scene) {
+        await scene.aether(`deploy ${operator.writeBlueprint(scene, scene.after, { isCanary: true })}`);
+        await scene.aether(`app promote ${scene.name}/web --full --wait`);
+      },
+    },
+  },
+  "deploy-bad": { crash: deployBad("web"), migration: deployBad("migrate") },
+  "roll-back": {
+    application: {
+      when: (application) => canMigrate(application) && application.previousRelease !== null,
+      expect(application) {
+        expected.change(application, { release: application.previousRelease! });
+        application.previousRelease = null;
+      },
+      run: ({ aether, name }) => aether(`app rollback ${name}`),
+    },
+  },
+  scale: { web: scale },
+  stop: { all: stop("all"), worker: stop("worker"), database: stop("database") },
+  start: {
+    all: {
+      when: (application) => isDeployed(application) && application.stopped !== "nothing",
+      expect(application) {
+        application.stopped = "nothing";
+        application.isReleaseQueued = false;
+      },
+      run: ({ aether, name }) => aether(`app start ${name}`),
+    },
+  },
+  restart: {
+    all: {
+      when: (application) => isDeployed(application) && application.stopped === "nothing",
+      run: ({ aether, name }) => aether(`app restart ${name}`),
+    },
+    web: { when: canMigrate, run: ({ aether, name }) => aether(`app restart ${name}/web`) },
+  },
+  "run-job": {
+    nightly: {
+      when: (application) => isDeployed(application) && application.stopped !== "all",
+      expect(application) {
+        // The job's new volume has no replaced data, which an undo of the whole application needs.
+        if (!application.hasReports) application.replaced = {};
+        application.hasReports = true;
+      },
+      run: ({ aether, name }) => aether(`workload restart ${name}/nightly`),
+    },
+  },
+  rename: { application: rename("name", "store"), database: rename("databaseName", "db") },
+  stage: {
+    copy: {
+      when: (application, model) => isDeployed(application) && model.applications[2].presence === "absent",
+      expect(application, model) {
+        model.applications[2] = { ...expected.newApplication(`staging${model.period}`), copyOf: application.settings.name };
+        expected.release(model.applications[2], model);
+      },
+      run: (scene) => operator.create(scene, scene.model.applications[2]),
+    },
+    purge: {
+      when: (_, model) => model.applications[2].presence !== "absent",
+      expect: (_, model) => expected.purge(model.applications[2], model),
+      run: (scene) => operator.purge(scene, scene.modelBefore.applications[2]),
+    },
+  },
+  remove: {
+    keep: {
+      when: isDeployed,
+      expect: expected.remove,
+      run: (scene) => operator.leaveGit(scene).then(() => scene.aether(`app remove ${scene.name} --yes`)),
+    },
+    purge: {
+      when: ({ presence }) => presence !== "absent",
+      expect: expected.purge,
+      run: (scene) => operator.leaveGit(scene).then(() => operator.purge(scene, scene.before)),
+    },
+  },
+  "change-secret": { key: changeSecret },
+  git: {
+    "take-over": {
+      when: (application) => canMigrate(application) && !application.followsGit,
+      expect(application, model) {
+        application.followsGit = true;
+        expected.release(application, model);
+      },
+      run: operator.deploy,
+    },
+    leave: {
+      when: ({ followsGit }) => followsGit,
+      worksWhile: anyAbsence,
+      expect: (application) => (application.followsGit = false),
+      run: operator.leaveGit,
+    },
+  },
+  "back-up-volume": {
+    postgres: backUpVolume("postgres"),
+    sqlite: backUpVolume("sqlite"),
+    snapshot: {
+      when: isDeployed,
+      worksWhile: ["drained"],
+      expect: (application, { period }) =>
+        (application.snapshot = { period, content: expected.cutDuring(application.data.uploads, period) }),
+      run: ({ aether, before, model }) => aether(`volume snapshot ${volumeOf(before, "uploads")} --name step${model.period}`),
+    },
+  },
+  "restore-volume": {
+    postgres: restoreVolume("postgres"),
+    uploads: restoreVolume("uploads"),
+    file: restoreVolume("sqlite", " --path rows.db"),
+    snapshot: {
+      when: (application) => isSettled(application) && application.snapshot !== null,
+      expect: (application, model) => expected.restore(application, { uploads: application.snapshot!.content }, model),
+      run: ({ aether, before }) =>
+        aether(`volume restore ${volumeOf(before, "uploads")} --snapshot step${before.snapshot?.period} --yes`),
+    },
+  },
+  "back-up-app": { all: backUpApplication },
+  "restore-app": { newest: restoreApplication(-1), older: restoreApplication(-2) },
+  undo: {
+    restore: {
+      when: (application) => isSettled(application) && Object.keys(application.replaced).length > 0,
+      expect: (application, model) => expected.restore(application, application.replaced, model),
+      run({ aether, name, before }) {
+        const [store, another] = expected.stores.filter((each) => each in before.replaced);
+        return aether(
+          `${another === undefined ? `volume restore ${volumeOf(before, store!)}` : `app restore ${name}`} --undo --yes`,
+        );
+      },
+    },
+  },
+  "back-up-cluster": {
+    now: {
+      when: (_, model) => isAllSettled(model),
+      worksWhile: anyAbsence,
+      expect: (_, model) => expected.backUpCluster(model),
+      run: ({ aether, model }) => aether("backup create", { keep: { field: "commit", variable: `commit${model.period}` } }),
+    },
+  },
+  "restore-cluster": { newest: restoreCluster(-1), oldest: restoreCluster(0) },
+  drill: {
+    cluster: {
+      when: (_, { clusterBackups }) => clusterBackups.length > 0,
+      worksWhile: anyAbsence,
+      run: ({ aether }) => aether("backup drill"),
+    },
+  },
+  migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },
+  drain: { database: drain("postgres"), worker: drain("uploads") },
+  "kill-node": { database: killNode("postgres"), worker: killNode("uploads") },
+  "bring-back": { node: { when: (_, { away }) => away !== "none", run: ({ nodes }) => nodes.bringBack() } },
+  "add-node": { member: addNode },
+  "shut-down": {
+    member: {
+      when: (_, { members }) => members > 3,
+      disturbsAll: true,
+      expect(_, model) {
+        model.members -= 1;
+        expected.forgetReplaced(model);
+      },
+      run: async (scene) => operator.shutDown(scene, await operator.findDatabaseNode(scene)),
+    },
+  },
+  "replace-node": {
+    living: { when: addNode.when, disturbsAll: true, expect: forgetReplaced, run: operator.replaceNode },
+    dead: {
+      when: (_, model) => model.away === "dead" && model.members < membersMax && model.applications.every(isBackedUp),
+      worksWhile: ["dead"],
+      disturbsAll: true,
+      expect(_, model) {
+        model.away = "none";
+        for (const application of expected.listDeployed(model)) {
+          expected.restore(application, application.backups.at(-1)!.data, model);
+          application.snapshot = null;
+        }
+        expected.forgetReplaced(model);
+      },
+      run: operator.replaceDeadNode,
+    },
+  },
+  "kill-leader": { member: killLeader },
+  interrupt: {
+    deploy: interrupted(deploy),
+    stop: interrupted(stop("all")),
+    // The first attempt may have gone through too. It then takes the place of an older backup, or of the replaced data.
+    backup: interrupted(backUpApplication, (application) => (application.backups = application.backups.slice(-1))),
+    restore: interrupted(restoreApplication(-1), forgetReplaced),
+    "add-node": interrupted(addNode),
+  },
+  overlap: {
+    "deploy+backup": overlapping(deploy, backUpApplication),
+    "deploy+secret": overlapping(deploy, changeSecret),
+    "deploy+leader": overlapping(deploy, killLeader),
+    "backup+migrate": overlapping(backUpApplication, migrate("postgres")),
+    "backup+leader": overlapping(backUpApplication, killLeader),
+    "restore+scale": overlapping(restoreApplication(-1), scale),
+    "restore+leader": overlapping(restoreApplication(-1), killLeader),
+    "migrate+deploy": overlapping(migrate("uploads"), deploy),
+  },
+};

@@ -1,0 +1,91 @@
+/** The blueprint of the walk's applications. All have the same names for their services, and back up to one repository. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { stringify } from "smol-toml";
+import { postgresPrograms } from "../guestbook.ts";
+import { keptBackups, type Application, type Service, type Store } from "./model.ts";
+import type { Site } from "./site.ts";
+
+export interface Variation {
+  /** The service or job that ends with an error. */
+  readonly fault?: "web" | "migrate";
+  readonly isCanary?: boolean;
+}
+
+const readProgram = (name: string): string =>
+  readFileSync(join(import.meta.dirname, "../../../../../../fixtures/applications/ledger", name), "utf8");
+
+export const hostOf = (owner: string, service: Service): string => `${service}.${owner}.example.com`;
+
+export function volumeOf({ settings }: Application, store: Store): string {
+  const volumes = { postgres: `${settings.databaseName}.0.data`, sqlite: "worker.0.state", uploads: "uploads" };
+  return `${settings.name}/${volumes[store]}`;
+}
+
+export function formatBlueprint(application: Application, site: Site, { fault, isCanary = false }: Variation = {}): string {
+  const { owner, copyOf, settings } = application;
+  const { databaseName } = settings;
+  const repository = join(site.sharedFolder.onNodes, "backups");
+  const root = site.image === null ? "" : "/";
+  const mount = (name: string) => ({ name, path: root + name });
+  const ownVolume = (name: string) => ({ ...mount(name), size: "128MiB" });
+  const workload = (role: string, environment: Record<string, string>) => ({
+    name: role,
+    ...(site.image !== null && { image: site.image }),
+    command: ["sh", "program.sh"],
+    cpu: 0.05,
+    cpu_limit: "none",
+    memory: "128MiB",
+    environment: { ROLE: role, ...environment, ...(fault === role && { FAULT: role }) },
+    files: [
+      { path: `${root}program.sh`, content: readProgram("program.sh"), mode: "755" },
+      { path: `${root}www/cgi-bin/rows`, content: readProgram("rows.sh"), mode: "755" },
+    ],
+  });
+  const password = { PGPASSWORD: `\${secrets:${owner}/db}` };
+  const client = { ...password, PGHOST: `\${services:${databaseName}.host}`, PGPORT: `\${services:${databaseName}.port}` };
+  const listener = { LISTEN: "${instance:host}:${ports:main}" };
+  const server = (service: Service, environment: Record<string, string>) => ({
+    ...workload(service, { ...environment, ...listener, RELEASE: String(settings.release), KEY: `\${secrets:${owner}/key}` }),
+    ports: [{ name: "main" }],
+    routes: [{ host: hostOf(owner, service) }],
+  });
+  const canary = { strategy: "canary", hold: "0s", min_requests: 0, steps: [{ percent: 50, observe: "1h" }] };
+
+  return stringify({
+    name: copyOf ?? settings.name,
+    ...(copyOf !== null && { stages: { staging: { name: settings.name } } }),
+    generated_secrets: [`${owner}/db`],
+    shared: [`repository:${repository}`, "secret:backup/password"],
+    environment: {
+      OWNER: owner,
+      POSTGRES_PROGRAMS: postgresPrograms,
+      PGUSER: "app",
+      PGDATABASE: "postgres",
+      PGCONNECT_TIMEOUT: 5,
+    },
+    deployment: { healthy_for: "0s" },
+    backup: { repository, password: "${secrets:backup/password}", method: "snapshot", max_pause: "30s", keep_last: keptBackups },
+    volumes: [{ name: "uploads", size: "16MiB" }],
+    services: [
+      {
+        ...workload("db", { ...password, ...listener }),
+        name: databaseName,
+        // PostgreSQL refuses to run as root.
+        ...(site.image === null && process.getuid?.() === 0 && { user: "nobody" }),
+        ports: [{ name: "main", protocol: "tcp", service: 5432 }],
+        volumes: [ownVolume("data")],
+        stop: { signal: "SIGINT" },
+      },
+      { ...server("web", client), instances: settings.instances, uses: [databaseName], ...(isCanary && { deployment: canary }) },
+      { ...server("worker", {}), volumes: [ownVolume("state"), mount("uploads")] },
+    ],
+    jobs: [
+      { ...workload("migrate", client), before: ["web"], uses: [databaseName], timeout: "2m" },
+      { ...workload("nightly", {}), schedule: nightlySchedule, timeout: "2m", volumes: [ownVolume("reports"), mount("uploads")] },
+    ],
+  });
+}
+
+/** An hour before the walk began, so that the job runs only when a step asks for it. */
+const nightlySchedule = `0 ${(new Date().getUTCHours() + 23) % 24} * * *`;

@@ -1,0 +1,206 @@
+/** Compares the cluster with the model, by what a visitor sees and by what the cluster reports. Each check throws a {@link Fault}. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../eventually.ts";
+import { volumeOf } from "./blueprint.ts";
+import { Fault } from "./fault.ts";
+import {
+  compareRows,
+  formatKey,
+  listDeployed,
+  shouldServe,
+  stores,
+  type Application,
+  type Model,
+  type Service,
+  type Store,
+} from "./model.ts";
+import type { Nodes } from "./nodes.ts";
+import type { Site } from "./site.ts";
+import type { Step } from "./steps.ts";
+import type { Terminal } from "./terminal.ts";
+import { Visitor, type Visit } from "./visitor.ts";
+
+interface Target {
+  readonly application: Application;
+  readonly service: Service;
+}
+
+interface BackupList {
+  readonly backups: readonly { readonly id: string; readonly madeFor?: string }[];
+  readonly undo?: unknown;
+}
+
+const storesOf: Readonly<Record<Service, readonly Store[]>> = { web: ["postgres"], worker: ["sqlite", "uploads"] };
+const listTargets = (applications: readonly Application[]): readonly Target[] =>
+  applications.flatMap((application) => (["web", "worker"] as const).map((service) => ({ application, service })));
+
+const patienceMs = 45_000;
+/** Instances leave a dead node only when it is lost and its fence has been tried. */
+const failoverMs = 150_000;
+/** These alerts are about the computer that runs the walk. */
+const loadRules = /^(cpu|memory|disk|clock)/;
+
+export class Checks {
+  readonly #terminal: Terminal;
+  readonly #nodes: Nodes;
+  readonly #visitor: Visitor;
+  /** For each backup, the application that listed it first. */
+  readonly #backupOwners = new Map<string, string>();
+
+  constructor(site: Site, nodes: Nodes) {
+    this.#terminal = site.terminal;
+    this.#nodes = nodes;
+    this.#visitor = new Visitor(site, nodes);
+  }
+
+  /** Writes rows while a step runs. Only the releases before and after the step may answer, and bystanders must go on serving. */
+  async during(step: Step, before: Model, model: Model, signal: AbortSignal): Promise<void> {
+    const findEarlier = ({ owner }: Application) => listDeployed(before).find((each) => each.owner === owner);
+    const targets = listTargets(listDeployed(model).filter(findEarlier));
+    const isCalm = step.move.disturbsAll !== true && before.away === "none";
+    for (let turn = 0; !signal.aborted && targets.length > 0; turn++) {
+      const { application, service } = targets[turn % targets.length]!;
+      if (shouldServe(application, service) && before.away === "none" && model.away === "none") {
+        const visit = await this.#visitor.visit(application.owner, service, model.period);
+        // A release that fails has the number of its period, and its worker may answer until the rollback.
+        const releases = [findEarlier(application)!.settings.release, application.settings.release, model.period];
+        if (visit.outcome === "served" && !releases.includes(Number(visit.fields.get("release"))))
+          throw new Fault(`${service} answers with a release that was replaced`, visit.text);
+        if (isCalm && visit.outcome === "failed" && application !== model.applications[step.slot])
+          throw new Fault(`${service} of another application fails a request`, visit.text);
+      }
+      await sleep(200);
+    }
+  }
+
+  /** What should serve serves, with the right release, secret and rows. Every entrance is tried. Nothing else serves. */
+  async visits(model: Model): Promise<void> {
+    const { away, present } = this.#nodes;
+    const volumes = away === null ? [] : await this.#nodes.listVolumes();
+    const isStranded = ({ application, service }: Target): boolean =>
+      volumes.some(({ node, fullName }) => node === away?.name && fullName === volumeOf(application, storesOf[service][0]!));
+    const targets = listTargets(model.applications.filter(({ settings }) => settings.release > 0));
+    const serving = targets.filter((target) => shouldServe(target.application, target.service) && !isStranded(target));
+    const silent = targets.filter((target) => !shouldServe(target.application, target.service));
+    const turns = serving.length === 0 ? 0 : Math.max(serving.length, present.length);
+    await Promise.all([
+      ...Array.from({ length: turns }, (_, turn) =>
+        this.#expectServed(serving[turn % serving.length]!, model, present[(turn + model.period) % present.length]!),
+      ),
+      ...silent.map((target) => this.#expectSilent(target, model)),
+    ]);
+  }
+
+  /** The checks of what the cluster reports. A fault that they find leaves the model true, so the episode can go on. */
+  reports(step: Step, model: Model): readonly Promise<void>[] {
+    const application = model.applications[step.slot];
+    if (application.presence !== "deployed" || model.away === "dead") return [this.#health(model)];
+    const checks = [this.#health(model), this.#backups(application, step.act === "create")];
+    // Only a change of names or ids can mix up logs, and a search of logs needs the command.
+    return /^(create|rename|stage|restore-cluster)$/.test(step.act) ? [...checks, this.#logs(application)] : checks;
+  }
+
+  /** No deployment is left over, and web has its instances. */
+  settled(model: Model): Promise<void> {
+    return eventually(patienceMs, 700, async () => {
+      type Shown = { fullName: string; application: string; state: string; ready: number };
+      const { services } = await this.#nodes.get<{ services: Shown[] }>("app-services");
+      for (const application of listDeployed(model).filter(({ isReleaseQueued }) => !isReleaseQueued)) {
+        const { name, instances } = application.settings;
+        const busy = services.find((service) => service.application === name && service.state === "deploying");
+        if (busy !== undefined) throw new Fault("a deployment does not end", busy.fullName);
+        const ready = services.find(({ fullName }) => fullName === `${name}/web`)?.ready;
+        if (model.away === "none" && shouldServe(application, "web") && ready !== instances)
+          throw new Fault(`${name}/web has ${ready} ready instances, and should have ${instances}`, "");
+      }
+    });
+  }
+
+  async #expectServed({ application, service }: Target, model: Model, node: string): Promise<void> {
+    const visit = await eventually(model.away === "dead" ? failoverMs : patienceMs, 400, async () => {
+      const attempt = await this.#visitor.visit(application.owner, service, model.period, node);
+      if (attempt.outcome !== "served") throw new Fault(describeOutage(service, attempt), attempt.text);
+      // Another application's answer is a fault at once, so the visitor does not wait for a better one.
+      if (isForeign(application, attempt)) return attempt;
+      for (const [field, value] of Object.entries({ release: String(application.settings.release), key: formatKey(application) }))
+        if (attempt.fields.get(field)?.[0] !== value)
+          throw new Fault(`${service} has the wrong ${field}`, `not ${value}:\n${attempt.text}`);
+      return attempt;
+    });
+    if (isForeign(application, visit)) throw new Fault(`${service} has the page or secret of another application`, visit.text);
+    for (const store of storesOf[service]) {
+      const differences = compareRows(
+        application.owner,
+        application.data[store],
+        visit.acknowledged,
+        visit.fields.get(store) ?? [],
+      );
+      for (const [kind, rows] of Object.entries(differences))
+        if (rows.length > 0) throw new Fault(`${store} has ${kind} rows`, `${rows.join(" ")}\n${visit.text}`);
+    }
+  }
+
+  #expectSilent({ application, service }: Target, model: Model): Promise<void> {
+    return eventually(patienceMs, 400, async () => {
+      const visit = await this.#visitor.visit(application.owner, service, model.period);
+      if (visit.outcome === "served") throw new Fault(`${service} serves, and should be stopped or removed`, visit.text);
+    });
+  }
+
+  /** `aether health` prints this verdict. */
+  #health({ away }: Model): Promise<void> {
+    return eventually(patienceMs, 1_500, async () => {
+      const { reasons } = await this.#nodes.get<{ reasons: { rule: string; severity: string; summary: string }[] }>("verdict");
+      const relevant = reasons.filter(({ rule }) => !loadRules.test(rule));
+      if (away === "dead" && relevant.length === 0) throw new Fault("health misses a dead node", "");
+      const alarm = relevant.find(({ rule, severity }) => severity === "critical" || /^(workload|member|node)-/.test(rule));
+      if (away === "none" && alarm !== undefined)
+        throw new Fault(`health reports ${alarm.rule} while all is served`, alarm.summary);
+    });
+  }
+
+  async #logs({ owner, settings, stopped }: Application): Promise<void> {
+    const { stdout, stderr } = await this.#terminal.read(`logs ${settings.name}/ --grep starts`);
+    const writers = [...stdout.matchAll(/ of (\w+) starts/g)].map(([, writer]) => writer);
+    if (writers.some((writer) => writer !== owner)) throw new Fault("the logs have lines of another application", stdout);
+    if (writers.length === 0 && stopped === "nothing") throw new Fault("the logs are empty", stderr);
+  }
+
+  async #backups(application: Application, isNew: boolean): Promise<void> {
+    const { owner, settings, backups, replaced } = application;
+    // A new volume knows of earlier backups only when its node has read the repository.
+    if (isNew) await this.#terminal.run({ line: `app backup list ${settings.name} --refresh` });
+    const whole = await this.#nodes.get<BackupList>(`applications/${settings.name}/backups`);
+    const volume = (await this.#nodes.listVolumes()).find(({ fullName }) => fullName === volumeOf(application, "postgres"));
+    const single = await this.#nodes.get<BackupList>(`volume-backups/${volume?.id}`);
+    for (const { id } of [...whole.backups, ...single.backups].filter(({ madeFor }) => madeFor === undefined)) {
+      const firstOwner = this.#backupOwners.get(id) ?? owner;
+      this.#backupOwners.set(id, firstOwner);
+      if (firstOwner !== owner)
+        throw new Fault("a backup of another application is listed", `${id} of ${firstOwner}, at ${owner}`);
+    }
+    for (const { period } of backups) {
+      const id = this.#terminal.variables.get(`backup${period}`);
+      if (!whole.backups.some((backup) => backup.id === id)) throw new Fault("a backup is no longer listed", `${id} of ${owner}`);
+    }
+    if (!stores.every((store) => store in replaced)) return;
+    // A node that has just returned must first report the data that it has set aside.
+    await eventually(patienceMs, 700, async () => {
+      const { undo } = await this.#nodes.get<BackupList>(`applications/${settings.name}/backups`);
+      if (undo === null)
+        throw new Fault(
+          "the data that a restore has replaced cannot be brought back",
+          `$ aether app restore ${settings.name} --undo`,
+        );
+    });
+  }
+}
+
+const isForeign = ({ owner }: Application, { fields }: Visit): boolean =>
+  fields.get("owner")?.[0] !== owner || fields.get("key")?.[0]?.startsWith(`${owner}-`) !== true;
+
+function describeOutage(service: Service, { outcome, text }: Visit): string {
+  if (outcome === "closed") return "an entrance is closed";
+  const [cause = "it does not answer"] = /(?<=FATAL: +|Error: ).*/.exec(text) ?? [];
+  return `${service} does not serve: ${cause}`;
+}

@@ -1,0 +1,62 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { compareRows, newModel, shouldServe, type Store } from "./model.ts";
+import { applyStep, parseStep } from "./steps.ts";
+
+/** The first step has the period 1. */
+const shopAfter = (...names: readonly string[]) =>
+  names.reduce((model, name) => applyStep(parseStep(`${name}@0`), model), newModel()).applications[0];
+const rowsOf = (...periods: readonly number[]): readonly string[] => periods.map((period) => `shop.${period}.1`);
+
+/** With one acknowledged row in each period: those that must be there, and those that must be gone. */
+function demandsAfter(names: readonly string[], store: Store = "postgres") {
+  const content = shopAfter(...names).data[store];
+  const written = rowsOf(...names.map((_, index) => index + 1));
+  return { kept: compareRows("shop", content, written, []).lost, gone: compareRows("shop", content, written, written).surplus };
+}
+
+describe("the walk's model", () => {
+  const restored = ["create:same", "back-up-app:all", "scale:web", "restore-app:newest", "scale:web"];
+
+  it("imports nothing", () => {
+    expect(readFileSync(new URL("model.ts", import.meta.url), "utf8")).not.toMatch(/\bimport\b/);
+  });
+
+  it("a restore takes back the rows after its backup, and rows that were written during either may go both ways", () => {
+    expect(demandsAfter(restored)).toEqual({ kept: rowsOf(1, 5), gone: rowsOf(3) });
+  });
+
+  it("an undo brings those rows back, and takes the newer ones", () => {
+    expect(demandsAfter([...restored, "undo:restore"])).toEqual({ kept: rowsOf(1, 2, 3), gone: rowsOf(5) });
+  });
+
+  it("the restore of one volume leaves the others alone", () => {
+    const steps = ["create:same", "back-up-app:all", "scale:web", "restore-volume:uploads"];
+    expect(demandsAfter(steps, "uploads").gone).toEqual(rowsOf(3));
+    expect(demandsAfter(steps, "sqlite").kept).toEqual(rowsOf(1, 2, 3, 4));
+  });
+
+  it("a removed application gets its rows back, and a purged one does not", () => {
+    expect(demandsAfter(["create:same", "remove:keep", "create:same"]).gone).toEqual([]);
+    expect(demandsAfter(["create:same", "remove:purge", "create:same"]).gone).toEqual(rowsOf(1, 2));
+  });
+
+  it("a restore of the cluster brings back release and name, keeps the rows, and starts nothing", () => {
+    const steps = [
+      "create:same",
+      "back-up-cluster:now",
+      "deploy:plain",
+      "rename:application",
+      "stop:worker",
+      "restore-cluster:newest",
+    ];
+    expect(shopAfter(...steps).settings).toMatchObject({ name: "shop", release: 1 });
+    expect(shouldServe(shopAfter(...steps), "worker")).toBe(false);
+    expect(demandsAfter(steps).gone).toEqual([]);
+  });
+
+  it("allows a row that got no answer, and never another application's", () => {
+    const differences = compareRows("shop", { whole: [1], partial: [] }, [], ["shop.9.1", "blog.1.1"]);
+    expect(differences).toEqual({ foreign: ["blog.1.1"], lost: [], surplus: [] });
+  });
+});

@@ -1,0 +1,216 @@
+/**
+ * What an operator may expect of the cluster, as the manual describes it. This file imports nothing, so it cannot share a mistake with the product.
+ *
+ * Time is counted in periods: each step is one, and the check after it is the next. Every row carries the period in which the visitor wrote it,
+ * so the model can say which rows a volume holds without knowing a single one.
+ */
+export const stores = ["postgres", "sqlite", "uploads"] as const;
+export type Store = (typeof stores)[number];
+export type Service = "web" | "worker";
+
+/** A store holds all acknowledged rows of the `whole` periods, any rows of the `partial` ones, and no others. */
+export interface Content {
+  readonly whole: readonly number[];
+  readonly partial: readonly number[];
+}
+export type Data = Readonly<Record<Store, Content>>;
+
+/** What the blueprint and the secrets say, and so what a backup of the cluster holds. */
+export interface Settings {
+  readonly name: string;
+  readonly databaseName: string;
+  readonly release: number;
+  readonly instances: number;
+  readonly key: number;
+}
+
+export interface Backup {
+  readonly period: number;
+  readonly data: Data;
+  readonly hasReports: boolean;
+  isProven: boolean;
+}
+
+export interface Application {
+  /** Its first name, which marks its rows, log lines and secrets for good. */
+  readonly owner: string;
+  /** Of a stage: the name at the top of its blueprint. */
+  copyOf: string | null;
+  /** A `removed` application has left its volumes. Of an `absent` one only backups can be left. */
+  presence: "deployed" | "removed" | "absent";
+  settings: Settings;
+  stopped: "nothing" | "worker" | "database" | "all";
+  /** A release that was deployed while all was stopped waits for its migration. */
+  isReleaseQueued: boolean;
+  previousRelease: number | null;
+  followsGit: boolean;
+  /** Whether the nightly job has run, which makes its volume. */
+  hasReports: boolean;
+  data: Data;
+  /** Of the whole application, oldest first. */
+  backups: readonly Backup[];
+  newestBackups: Partial<Data>;
+  snapshot: { readonly period: number; readonly content: Content } | null;
+  /** What the last restore has replaced. */
+  replaced: Partial<Data>;
+}
+
+export interface ClusterBackup {
+  readonly period: number;
+  /** Of the deployed applications, by owner. */
+  readonly settings: Readonly<Record<string, Settings>>;
+}
+
+export interface Model {
+  period: number;
+  /** Two that the operator works on, and a stage. */
+  applications: [Application, Application, Application];
+  members: number;
+  /** At most one node is away at a time. */
+  away: "none" | "drained" | "dead";
+  clusterBackups: readonly ClusterBackup[];
+}
+
+/** The blueprint's `keep_last`. */
+export const keptBackups = 2;
+
+const noRows: Content = { whole: [], partial: [] };
+const mapStores = (make: (store: Store) => Content): Data => ({
+  postgres: make("postgres"),
+  sqlite: make("sqlite"),
+  uploads: make("uploads"),
+});
+
+export const newApplication = (owner: string): Application => ({
+  owner,
+  copyOf: null,
+  presence: "absent",
+  settings: { name: owner, databaseName: "db", release: 0, instances: 1, key: 0 },
+  stopped: "nothing",
+  isReleaseQueued: false,
+  previousRelease: null,
+  followsGit: false,
+  hasReports: false,
+  data: mapStores(() => noRows),
+  backups: [],
+  newestBackups: {},
+  snapshot: null,
+  replaced: {},
+});
+
+export const newModel = (): Model => ({
+  period: 0,
+  applications: [newApplication("shop"), newApplication("blog"), newApplication("staging")],
+  members: 3,
+  away: "none",
+  clusterBackups: [],
+});
+
+export const listDeployed = (model: Model): readonly Application[] =>
+  model.applications.filter(({ presence }) => presence === "deployed");
+
+/** A copy of the model, one period later. The functions below change such a copy. */
+export function nextPeriod(model: Model): Model {
+  const period = model.period + 1;
+  const advance = (application: Application): Application => ({
+    ...application,
+    backups: application.backups.map((backup) => ({ ...backup })),
+    data: mapStores((store) => ({ ...application.data[store], whole: [...application.data[store].whole, period] })),
+  });
+  const [first, second, stage] = model.applications;
+  return { ...model, period, applications: [advance(first), advance(second), advance(stage)] };
+}
+
+/** Data that is copied or replaced at some moment of a period has only some rows of that period. */
+export const cutDuring = ({ whole, partial }: Content, period: number): Content => ({
+  whole: whole.filter((each) => each !== period),
+  partial: [...partial, period],
+});
+
+export function change(application: Application, settings: Partial<Settings>): void {
+  application.settings = { ...application.settings, ...settings };
+}
+
+export function release(application: Application, { period }: Model): void {
+  application.previousRelease = application.presence === "deployed" ? application.settings.release : null;
+  application.presence = "deployed";
+  application.isReleaseQueued = application.stopped === "all";
+  change(application, { release: period });
+}
+
+export function remove(application: Application): void {
+  application.presence = "removed";
+  application.stopped = "nothing";
+  application.isReleaseQueued = false;
+  application.followsGit = false;
+}
+
+export function purge(application: Application, model: Model): void {
+  remove(application);
+  application.presence = "absent";
+  application.hasReports = false;
+  application.data = mapStores(() => noRows);
+  application.snapshot = null;
+  application.replaced = {};
+  // A backup of the cluster has no data, so it cannot bring this application back.
+  model.clusterBackups = model.clusterBackups.filter(({ settings }) => !(application.owner in settings));
+}
+
+export function backUp(application: Application, { period }: Model): void {
+  const data = mapStores((store) => cutDuring(application.data[store], period));
+  const backup = { period, data, hasReports: application.hasReports, isProven: false };
+  application.backups = [...application.backups, backup].slice(-keptBackups);
+  application.newestBackups = data;
+}
+
+export function restore(application: Application, source: Partial<Data>, { period }: Model): void {
+  application.replaced = {};
+  for (const store of stores) {
+    const content = source[store];
+    if (content === undefined) continue;
+    application.replaced = { ...application.replaced, [store]: cutDuring(application.data[store], period) };
+    application.data = { ...application.data, [store]: cutDuring(content, period) };
+  }
+}
+
+/** Replaced data does not follow a volume to another node. */
+export function forgetReplaced(model: Model): void {
+  for (const application of model.applications) application.replaced = {};
+}
+
+export function backUpCluster(model: Model): void {
+  const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings }];
+}
+
+/** It changes no data, and starts nothing that is stopped. */
+export function restoreCluster(model: Model, backup: ClusterBackup): void {
+  for (const application of model.applications) {
+    const settings = backup.settings[application.owner];
+    application.previousRelease = null;
+    application.followsGit = false;
+    if (settings !== undefined) {
+      application.presence = "deployed";
+      application.settings = settings;
+    } else if (application.presence === "deployed") remove(application);
+  }
+}
+
+export function shouldServe({ presence, stopped }: Application, service: Service): boolean {
+  if (presence !== "deployed" || stopped === "all") return false;
+  return stopped !== (service === "web" ? "database" : "worker");
+}
+
+export const formatRow = (owner: string, period: number, serial: number): string => `${owner}.${period}.${serial}`;
+export const formatKey = ({ owner, settings }: Application): string => `${owner}-key-${settings.key}`;
+
+/** A write that got no answer may be there or not. */
+export function compareRows(owner: string, content: Content, acknowledged: readonly string[], shown: readonly string[]) {
+  const isIn = (periods: readonly number[], row: string): boolean => periods.includes(Number(row.split(".")[1]));
+  const allowed = [...content.whole, ...content.partial];
+  return {
+    foreign: shown.filter((row) => !row.startsWith(`${owner}.`)),
+    lost: acknowledged.filter((row) => isIn(content.whole, row) && !shown.includes(row)),
+    surplus: acknowledged.filter((row) => !isIn(allowed, row) && shown.includes(row)),
+  };
+}

@@ -1,0 +1,146 @@
+/** What an operator does with several commands, as the manual describes it. */
+import { join } from "node:path";
+import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
+import { formatBlueprint, volumeOf, type Variation } from "./blueprint.ts";
+import { Fault } from "./fault.ts";
+import { formatKey, listDeployed, type Application, type Backup, type ClusterBackup } from "./model.ts";
+import type { Scene } from "./move.ts";
+import type { Volume } from "./nodes.ts";
+
+export function writeBlueprint({ site, model }: Scene, application: Application, variation?: Variation): string {
+  return site.terminal.writeFile(`${application.owner}-${model.period}.toml`, formatBlueprint(application, site, variation));
+}
+
+export function setKey({ site, aether }: Scene, application: Application): Promise<void> {
+  const key = formatKey(application);
+  return aether(`secret set ${application.owner}/key @${site.terminal.writeFile(key, key)}`);
+}
+
+export async function create(scene: Scene, application: Application): Promise<void> {
+  await setKey(scene, application);
+  await scene.aether(
+    `deploy ${writeBlueprint(scene, application)} --wait${application.copyOf === null ? "" : " --stage staging"}`,
+  );
+}
+
+/** By a commit, if the application follows git. */
+export async function deploy(scene: Scene, variation: Variation = {}): Promise<void> {
+  const { site, before, after, model, aether } = scene;
+  const code = variation.fault === undefined ? 0 : 1;
+  const released = { ...after, settings: { ...after.settings, release: model.period } };
+  const file = writeBlueprint(scene, released, variation);
+  if (!after.followsGit) return aether(`deploy ${file} ${after.isReleaseQueued ? "--detach" : "--wait"}`, { code });
+
+  const folder = join(site.sharedFolder.onNodes, after.owner);
+  new Upstream(join(site.sharedFolder.here, after.owner)).commit(file, {
+    "blueprint.toml": formatBlueprint(released, site, variation),
+  });
+  site.terminal.record(`git init -qb main ${folder}; cp ${file} ${folder}/blueprint.toml`);
+  site.terminal.record(`git -C ${folder} add .; git -C ${folder} commit -qm ${file}`);
+  if (!before.followsGit) await aether(`git add file://${folder} --name ${after.owner} --drift record`);
+  await aether(`git sync ${after.owner}`, { code });
+}
+
+export async function leaveGit({ before, aether }: Scene): Promise<void> {
+  if (before.followsGit) await aether(`git remove ${before.owner} --yes`);
+}
+
+/** Only the backups are left, as after the loss of a cluster. */
+export async function purge({ nodes, site, aether }: Scene, { owner, presence, settings }: Application): Promise<void> {
+  if (presence === "deployed") await aether(`app remove ${settings.name} --yes`);
+  for (const { fullName } of await nodes.listVolumes())
+    if (fullName?.startsWith(`${settings.name}/`)) await aether(`volume remove ${fullName} --yes`);
+  const { secrets } = await site.terminal.readJson<{ secrets: { name: string }[] }>("secret list");
+  for (const { name } of secrets) if (name.startsWith(`${owner}/`)) await aether(`secret remove ${name}`);
+}
+
+/** A backup from before the job's first run lacks a volume. The manual then says to restore the services one by one. */
+const fitsWhole = (application: Application, backup: Backup): boolean => backup.hasReports || !application.hasReports;
+
+export async function restoreApplication({ aether }: Scene, application: Application, backup: Backup): Promise<void> {
+  const { name, databaseName } = application.settings;
+  const targets = fitsWhole(application, backup) ? [name] : [`${name}/${databaseName}`, `${name}/worker`];
+  for (const target of targets) await aether(`app restore ${target} --backup $backup${backup.period} --yes`);
+}
+
+export async function restoreCluster({ site, nodes, modelBefore, aether }: Scene, backup: ClusterBackup): Promise<void> {
+  const leaving = listDeployed(modelBefore).filter(({ owner }) => !(owner in backup.settings));
+  const unused = (await nodes.listVolumes()).filter(({ fullName }) =>
+    leaving.some(({ settings }) => fullName?.startsWith(`${settings.name}/`)),
+  );
+  await aether(`backup restore $commit${backup.period} --yes${unused.map(({ id }) => ` --confirm-volume ${id}`).join("")}`);
+  // The backup also holds the git sources and the drains of its time, which the operator no longer wants.
+  const { sources } = await site.terminal.readJson<{ sources: { name: string }[] }>("git list");
+  for (const { name } of sources) await aether(`git remove ${name} --yes`);
+  for (const { name, duty } of await nodes.list())
+    if (nodes.entrances.has(name) && duty !== "on-duty") await aether(`node undrain ${name}`);
+}
+
+export async function migrate({ nodes, model, aether }: Scene, isChosen: (volume: Volume) => boolean): Promise<void> {
+  const volumes = await nodes.listVolumes();
+  const volume = volumes.find(isChosen);
+  if (volume === undefined) throw new Fault("a volume is not listed", JSON.stringify(volumes));
+  for (const { fullName, node, spareCopy } of volumes)
+    if (node === volume.node && spareCopy !== undefined) await aether(`volume remove ${fullName} --kept-copy --yes`);
+  const targets = nodes.present.filter((name) => name !== volume.node && !volume.leftovers.some(({ node }) => node === name));
+  await aether(`volume migrate ${volume.fullName} --to ${targets[model.period % targets.length]} --yes`);
+}
+
+export const findDatabaseNode = ({ nodes, before }: Scene): Promise<string> => nodes.findHome(volumeOf(before, "postgres"));
+
+export async function scaleMembers({ nodes, aether }: Scene, members: number): Promise<void> {
+  await aether(`cluster scale --members ${members}`);
+  await nodes.noteNewMembers();
+}
+
+export async function shutDown(scene: Scene, name: string): Promise<void> {
+  const { nodes, aether } = scene;
+  const isThere = ({ node }: Volume): boolean => node === name;
+  // Volumes that one instance mounts move together.
+  for (const { id } of (await nodes.listVolumes()).filter(isThere)) {
+    const isLeft = (volume: Volume): boolean => volume.id === id && isThere(volume);
+    if ((await nodes.listVolumes()).some(isLeft)) await migrate(scene, isLeft);
+  }
+  await removeKeptCopies(scene, name);
+  await aether(`node drain ${name} --yes`);
+  await aether(`node shutdown ${name}`);
+  nodes.forget(name);
+}
+
+async function removeKeptCopies({ nodes, aether }: Scene, node: string): Promise<void> {
+  for (const { fullName, spareCopy } of await nodes.listVolumes())
+    if (spareCopy?.node === node) await aether(`volume remove ${fullName} --kept-copy --yes`);
+}
+
+export async function replaceNode(scene: Scene): Promise<void> {
+  const { site, nodes, model, aether } = scene;
+  const name = await findDatabaseNode(scene);
+  if (!site.hasSpareHosts) {
+    await scaleMembers(scene, model.members + 1);
+    return shutDown(scene, name);
+  }
+  for (const node of nodes.entrances.keys()) await removeKeptCopies(scene, node);
+  await aether(`node replace ${name} --yes`);
+  nodes.forget(name);
+  await nodes.noteNewMembers();
+}
+
+/** The dead node is given up, and all applications go back to their newest backups. */
+export async function replaceDeadNode(scene: Scene): Promise<void> {
+  const { site, nodes, modelBefore, aether } = scene;
+  const { name } = nodes.away!;
+  await aether(`fence confirm ${name} --reason unplugged`);
+  for (const application of listDeployed(modelBefore)) await restoreApplication(scene, application, application.backups.at(-1)!);
+  nodes.forget(name);
+  if (site.hasSpareHosts) await aether(`node replace ${name} --yes`);
+  else await aether(`node shutdown ${name} --force --reason unplugged`);
+  await scaleMembers(scene, modelBefore.members);
+}
+
+/** While another node is dead, this can cost the quorum until both are back. */
+export async function killLeader({ site, nodes }: Scene): Promise<void> {
+  const { leader } = await site.terminal.readJson<{ leader: string }>("cluster status");
+  await site.killMember(leader);
+  await nodes.bringBack();
+  await site.terminal.run({ line: "cluster start" });
+}

@@ -1,0 +1,136 @@
+/** Where a walk takes place: a local cluster with processes, or the hosts lab with containers. Both use the file of `aether cluster init`. */
+import { execFile, spawnSync } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
+import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-source";
+import { operatorIn } from "../../../testing/hosts-operator.ts";
+import { Operator } from "../../../testing/operator.ts";
+import { postgresPrograms } from "../guestbook.ts";
+import { Terminal } from "./terminal.ts";
+
+export interface Site {
+  readonly terminal: Terminal;
+  /** A folder that all nodes see, for the backups and the git repositories. */
+  readonly sharedFolder: { readonly here: string; readonly onNodes: string };
+  /** Null for processes. */
+  readonly image: string | null;
+  /** The command that runs curl on the visitor's computer. */
+  readonly curl: readonly [string, ...string[]];
+  /** Whether `aether node replace` works here. */
+  readonly hasSpareHosts: boolean;
+  bootstrap(): Promise<void>;
+  /** Called once for each new member. */
+  prepareEntrance(node: string): Promise<void>;
+  /** With all that runs there. */
+  killNode(node: string): Promise<void>;
+  /** The member's daemon alone. */
+  killMember(node: string): Promise<void>;
+  /** Gives killed nodes their power back. */
+  powerOn(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export const membersMax = 5;
+
+/** Why no walk can run on this computer, or null. */
+export function walkObstacle(): string | null {
+  const programs = ["busybox", "curl", "git", "restic", "rsync", "sqlite3", join(postgresPrograms, "initdb")];
+  const missing = programs.find((name) => spawnSync("which", [name]).status !== 0);
+  if (missing !== undefined) return `it needs ${missing}`;
+  // An agent mounts to change the user of PostgreSQL.
+  return process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status !== 0 ? "it needs namespaces" : null;
+}
+
+/** `command`: the `aether.js` of the build. */
+export function openLocalSite(command: string): Site {
+  const operator = new Operator("walk", "");
+  operator.command = command;
+  operator.runMs = 120_000;
+  const terminal = new Terminal(operator);
+  const shared = join(operator.folder, "shared");
+  const network = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`;
+  const recordKill = (node: string): void =>
+    terminal.record(`kill -9 "$(jq .process.pid "$AETHER_HOME/clusters/walk/instances/${node}.json")"`);
+  return {
+    terminal,
+    sharedFolder: { here: shared, onNodes: shared },
+    image: null,
+    curl: ["curl"],
+    hasSpareHosts: false,
+    async bootstrap() {
+      await terminal.read("cluster init cluster.toml --provider local --name walk");
+      await terminal.run({ line: "cluster bootstrap cluster.toml" });
+    },
+    // While a node is down, another cluster would take its default address, and answer the visitor.
+    prepareEntrance: (node) => terminal.run({ line: `ingress open ${node} --address ${network}.${node.slice(1)}` }),
+    killNode(node) {
+      recordKill(node);
+      return operator.killNode(node);
+    },
+    killMember(node) {
+      recordKill(node);
+      return operator.killMember(node);
+    },
+    powerOn: () => Promise.resolve(),
+    close: () => terminal.close().then(() => operator.dispose()),
+  };
+}
+
+export async function openHostsSite(command: string): Promise<Site> {
+  const names = ["alpha", "beta", "gamma", "delta", "epsilon"];
+  const addresses = names.map((_, index) => `192.0.2.${11 + index}`);
+  const lab = await HostsLab.open(names.map((name) => ({ name, engine: name === "beta" ? "docker" : "podman" })));
+  const operator = operatorIn(lab, "walk", 3, []);
+  operator.command = command;
+  const terminal = new Terminal(operator);
+  const findHost = async (node: string): Promise<string> => {
+    const { nodes } = await terminal.readJson<{ nodes: { name: string; address: string }[] }>("node list");
+    const { address } = nodes.find(({ name }) => name === node)!;
+    return names[addresses.findIndex((each) => address.startsWith(each))]!;
+  };
+  return {
+    terminal,
+    sharedFolder: { here: join(lab.folder, "shared"), onNodes: "/srv/lab" },
+    image: "ledger:1",
+    curl: ["nsenter", `--net=${await lab.connectOutsider("visitor", 100)}`, "curl"],
+    hasSpareHosts: true,
+    async bootstrap() {
+      const script = join(import.meta.dirname, "../../../../../../fixtures/applications/notes/image.sh");
+      await promisify(execFile)("sh", [script, join(terminal.folder, "ledger.tar"), "/usr/bin/sqlite3"]);
+      await offerPackages(lab, names);
+      // The members fetch from a repository that belongs to another user.
+      await Promise.all(names.map((name) => lab.on(name, "printf '[safe]\\ndirectory = *\\n' >/etc/gitconfig")));
+      await terminal.read(
+        `cluster init cluster.toml --name walk ${addresses.map((address) => `--host admin@${address}`).join(" ")}`,
+      );
+      const file = join(terminal.folder, "cluster.toml");
+      writeFileSync(file, readFileSync(file, "utf8").replace(/^\[cloud\]$/m, '[cloud]\npackages = ["git"]'));
+      await terminal.run({ line: "cluster bootstrap cluster.toml" });
+      await terminal.run({ line: "artifact upload ledger.tar --version 1" });
+    },
+    prepareEntrance: () => Promise.resolve(),
+    async killNode(node) {
+      const host = await findHost(node);
+      terminal.record(`# cut the power of ${host}`);
+      await lab.powerOff(host);
+    },
+    async killMember(node) {
+      const host = await findHost(node);
+      const kill = "systemctl kill --signal KILL aetherd";
+      terminal.record(`ssh root@${host} ${kill}`);
+      await lab.on(host, kill);
+    },
+    async powerOn() {
+      terminal.record("# power all hosts on");
+      await Promise.all(names.map((name) => lab.powerOn(name)));
+    },
+    async close() {
+      await terminal.close();
+      await lab.close();
+      await operator.dispose();
+    },
+  };
+}
