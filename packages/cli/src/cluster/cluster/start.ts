@@ -3,9 +3,9 @@ import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Call, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { follow } from "../../base/terminal/progress.ts";
+import { follow, type Progress } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
@@ -14,16 +14,34 @@ import { viewCluster, type ClusterView, type MemberView } from "../../base/membe
 import { StartProgress } from "./start-progress.ts";
 import { someNames } from "../provision/agents.ts";
 import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agents.ts";
+import { clientOf } from "../../base/context/api.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { startAfterFences } from "./start-after-fences.ts";
 
 const waitMs = 60_000;
 
 /** `aether cluster start`: everything that should run runs, a quorum stands, and nobody lags behind where the leader was. */
-export const run: Run = async (call, shell) => {
+export const run: Run = (call, shell) => {
+  const progress = follow(shell);
+  const withinMs = call.duration("timeout") ?? waitMs;
+  const readFences = async () => {
+    const connection = await connectContext(await resolveContext(call, shell));
+    const { fences } = await clientOf(connection.api)
+      .fences.list({ timeoutMs: 2_000 })
+      .finally(() => connection.close());
+    return fences;
+  };
+  return startAfterFences(() => start(call, shell, progress, withinMs), {
+    readFences,
+    report: (text) => progress.say(text),
+    withinMs,
+  });
+};
+
+async function start(call: Call, shell: Shell, progress: Progress, withinMs: number): ReturnType<Run> {
   const context = await resolveContext(call, shell);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
-  const progress = follow(shell);
   const reportProgress = (text: string): void => progress.say(text);
-  const withinMs = call.duration("timeout") ?? waitMs;
   let startedAgents: readonly string[] = [];
   const started = await withClusterLock(folder, "cluster start", async () => {
     if (journal.hosts !== undefined) {
@@ -73,7 +91,7 @@ export const run: Run = async (call, shell) => {
   const words = `${what}; all members have applied index ${index}${agents.length === 0 ? "" : `\nstarted agents: ${someNames(agents)}`}`;
   printResult(call, shell, { name: journal.name, started, index, ...(agents.length === 0 ? {} : { agents }) }, words);
   return exit.done;
-};
+}
 
 /** The names that had to be started. An instance that is missing altogether is made again; it joins with an empty disk. */
 async function startMissing(journal: Journal, folder: ClusterFolder, report: (text: string) => void): Promise<readonly string[]> {

@@ -162,7 +162,7 @@ export async function awaitDaemons(
       if (silent.size === 0) return { ready: null };
       const now = performance.now();
       if (now >= providerDueAt) {
-        await failIfEnded(cloud, cluster, silent);
+        await failIfEnded(cloud, cluster, silent, { areStarted: true });
         providerDueAt = now + providerShare * (performance.now() - now);
       }
       return {
@@ -173,9 +173,18 @@ export async function awaitDaemons(
 }
 
 /** There is no use in waiting for a daemon that has ended: fails with its last words. */
-export async function failIfEnded(cloud: CloudProvider, cluster: string, names: ReadonlySet<string>): Promise<void> {
+export async function failIfEnded(
+  cloud: CloudProvider,
+  cluster: string,
+  names: ReadonlySet<string>,
+  { areStarted = false } = {},
+): Promise<void> {
   for (const instance of await provider(cloud.compute.list(clusterLabels(cluster)))) {
-    if (names.has(instance.name) && instance.state === "failed") throw await endedByItself(instance);
+    if (!names.has(instance.name)) continue;
+    if (instance.state === "failed") throw await endedByItself(instance);
+    // A vendor may still list a machine as stopped after its start. A local process has no such delay.
+    if (areStarted && instance.state === "stopped" && instance.facts["log"] !== undefined)
+      throw new Failure(exit.failed, `${instance.name} was switched off while it started`, "see: aether fence list");
   }
 }
 
