@@ -72,6 +72,7 @@ export const tools: readonly Tool[] = [
     apt: ["default-jdk-headless", "gunicorn"],
     bare: ["python3-flask", "python3-psycopg2", "python3-redis", "nginx", "redis-server"],
   },
+  { for: "the operator's walk", apt: ["sqlite3"] },
   { for: "backups of volumes", apt: ["restic"] },
   {
     // Installed, ntfs-3g would remove the package fuse, where a computer has it.

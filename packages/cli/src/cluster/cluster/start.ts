@@ -3,9 +3,9 @@ import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
-import type { Call, Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { follow, type Progress } from "../../base/terminal/progress.ts";
+import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
@@ -38,7 +38,7 @@ export const run: Run = (call, shell) => {
   });
 };
 
-async function start(call: Call, shell: Shell, progress: Progress, withinMs: number): ReturnType<Run> {
+async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof follow>, withinMs: number): ReturnType<Run> {
   const context = await resolveContext(call, shell);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
   const reportProgress = (text: string): void => progress.say(text);

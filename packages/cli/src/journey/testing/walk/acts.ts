@@ -10,15 +10,15 @@ const always = (): boolean => true;
 const isDeployed = ({ presence }: Application): boolean => presence === "deployed";
 /** No deployment waits. */
 const isSettled = (application: Application): boolean => isDeployed(application) && !application.isReleaseQueued;
-const canMigrate = (application: Application): boolean => expected.shouldServe(application, "web");
+const isWebUp = (application: Application): boolean => expected.shouldServe(application, "web");
 const isAllSettled = (model: Model): boolean => expected.listDeployed(model).every(isSettled);
 const forgetReplaced = (_: Application, model: Model): void => expected.forgetReplaced(model);
 const anyAbsence = ["drained", "dead"] as const;
 
-const deploy: Move = { when: canMigrate, expect: expected.release, run: operator.deploy };
+const deploy: Move = { when: isWebUp, expect: expected.release, run: operator.deploy };
 
 const deployBad = (fault: "web" | "migrate"): Move => ({
-  when: canMigrate,
+  when: isWebUp,
   // The manual does not say whether a rollback after a failed release goes back further.
   expect: (application) => (application.previousRelease = null),
   run: (scene) => operator.deploy(scene, { fault }),
@@ -162,10 +162,10 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     plain: {
       ...deploy,
       when: (application) =>
-        canMigrate(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
+        isWebUp(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
     },
     canary: {
-      when: (application) => canMigrate(application) && !application.followsGit,
+      when: (application) => isWebUp(application) && !application.followsGit,
       expect: expected.release,
       async run(scene) {
         await scene.aether(`deploy ${operator.writeBlueprint(scene, scene.after, { isCanary: true })}`);
@@ -176,7 +176,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   "deploy-bad": { crash: deployBad("web"), migration: deployBad("migrate") },
   "roll-back": {
     application: {
-      when: (application) => canMigrate(application) && application.previousRelease !== null,
+      when: (application) => isWebUp(application) && application.previousRelease !== null,
       expect(application) {
         expected.change(application, { release: application.previousRelease! });
         application.previousRelease = null;
@@ -201,7 +201,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       when: (application) => isDeployed(application) && application.stopped === "nothing",
       run: ({ aether, name }) => aether(`app restart ${name}`),
     },
-    web: { when: canMigrate, run: ({ aether, name }) => aether(`app restart ${name}/web`) },
+    web: { when: isWebUp, run: ({ aether, name }) => aether(`app restart ${name}/web`) },
   },
   "run-job": {
     nightly: {
@@ -245,7 +245,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   "change-secret": { key: changeSecret },
   git: {
     "take-over": {
-      when: (application) => canMigrate(application) && !application.followsGit,
+      when: (application) => isWebUp(application) && !application.followsGit,
       expect(application, model) {
         application.followsGit = true;
         expected.release(application, model);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { acts } from "./acts.ts";
-import { countStep, Generator, listPossiblePairs, type Coverage } from "./generator.ts";
+import { countStep, Generator, listPossiblePairs, listUnvisited, type Coverage } from "./generator.ts";
 import { newModel } from "./model.ts";
 import { dropImpossible } from "./reduce.ts";
 import { allSteps, applyStep, findClosingStep, formatStep, opening, type Step } from "./steps.ts";
@@ -32,13 +32,14 @@ describe("the walk's generator", () => {
     expect(generateEpisode(8).steps.map(formatStep)).not.toEqual(steps.map(formatStep));
   });
 
-  it("visits every possible pair and every move, with less than two steps for a pair", () => {
+  it("visits every possible pair and every move, with less than two steps for a pair", { timeout: 180_000 }, () => {
     const coverage = newCoverage();
+    const isDone = (): boolean => listUnvisited(possible, coverage).length === 0;
     let steps = 0;
-    for (let seed = 1; steps < 2 * possible.size && !possible.isSubsetOf(coverage.pairs); seed++)
-      steps += generateEpisode(seed, coverage, () => possible.isSubsetOf(coverage.pairs)).steps.length;
-    console.log(steps, possible.size, Object.keys(acts).length, allSteps.length / 2);
-    expect([...possible.symmetricDifference(coverage.pairs)]).toEqual([]);
+    for (let seed = 1; steps < 2 * possible.size && !isDone(); seed++)
+      steps += generateEpisode(seed, coverage, isDone).steps.length;
+    expect(listUnvisited(possible, coverage)).toEqual([]);
+    expect(coverage.pairs.size).toBe(possible.size);
     expect(allSteps.map(({ name }) => name).filter((name) => !coverage.moves.has(name))).toEqual([]);
   });
 

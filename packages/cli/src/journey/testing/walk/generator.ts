@@ -33,6 +33,9 @@ export function countStep({ pairs, moves }: Coverage, last: Step | undefined, st
   moves.set(step.name, (moves.get(step.name) ?? 0) + 1);
 }
 
+export const listUnvisited = (possible: ReadonlySet<string>, { pairs }: Coverage): readonly string[] =>
+  [...possible].filter((pair) => !pairs.has(pair));
+
 export class Generator {
   readonly #random: () => number;
   readonly #coverage: Coverage;

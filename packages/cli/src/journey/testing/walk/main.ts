@@ -10,7 +10,7 @@ import { builtCommand } from "../../../testing/built-command.ts";
 import { releaseFixtures } from "../../../testing/release-fixtures.ts";
 import { installRelease } from "../../../testing/releases.ts";
 import { acts } from "./acts.ts";
-import { listPossiblePairs } from "./generator.ts";
+import { listPossiblePairs, listUnvisited } from "./generator.ts";
 import { Progress } from "./progress.ts";
 import { dropImpossible, reduce } from "./reduce.ts";
 import { openHostsSite, openLocalSite, walkObstacle } from "./site.ts";
@@ -25,6 +25,7 @@ See docs/internals/testing/walk.md.
 
   --seed N        chooses the order (1)
   --minutes N     close the episodes after this time
+  --episodes N    end after so many episodes
   --length N      generated steps in an episode (60)
   --clusters N    episodes side by side (1)
   --acts A,B      only these acts or moves
@@ -47,6 +48,7 @@ const flag = { type: "boolean" } as const;
 const options = {
   seed: text,
   minutes: text,
+  episodes: text,
   length: text,
   clusters: text,
   acts: text,
@@ -81,11 +83,13 @@ async function main(): Promise<number> {
   const possible = listPossiblePairs();
   // npm passes Ctrl-C on, so it comes twice. The second one must not end this process before its clusters.
   process.on("SIGINT", () => undefined);
-  await Promise.race([run(flags, walk, progress, possible), once(process, "SIGINT")]).finally(() => walk.close());
+  try {
+    await Promise.race([run(flags, walk, progress, possible), once(process, "SIGINT")]);
+  } finally {
+    await walk.close();
+  }
 
-  print(
-    `\n${possible.intersection(progress.pairs).size} of ${possible.size} possible pairs are visited; findings: ${progress.findings.length}`,
-  );
+  print(`\n${progress.pairs.size} of ${possible.size} possible pairs are visited; findings: ${progress.findings.length}`);
   for (const [index, finding] of progress.findings.entries())
     print(`${index + 1}. ${finding.symptom}\n   ${progress.folderOf(finding)}\n   --steps ${finding.steps.join()}`);
   return progress.findings.length === 0 ? exit.done : exit.failed;
@@ -104,11 +108,12 @@ async function run(flags: Flags, walk: Walk, progress: Progress, possible: Reado
   const chosen = flags.acts === undefined ? allSteps : selectSteps(flags.acts);
   const steps = allSteps.filter((step) => chosen.includes(step) && !skipped.includes(step));
   const deadline = performance.now() + parseNumber(flags.minutes, Infinity) * 60_000;
-  const shouldEnd = (): boolean => performance.now() > deadline || possible.isSubsetOf(progress.pairs);
+  const shouldEnd = (): boolean => performance.now() > deadline || listUnvisited(possible, progress).length === 0;
   const plan = { seed: parseNumber(flags.seed, 1), length: parseNumber(flags.length, 60), steps, shouldEnd };
+  const lastEpisode = progress.episodes + parseNumber(flags.episodes, Infinity);
   const exploreToEnd = async (): Promise<void> => {
     // A fault in the opening, or a choice of few acts, can leave pairs that no episode reaches.
-    for (let idleEpisodes = 0; idleEpisodes < 2 && !shouldEnd();) {
+    for (let idleEpisodes = 0; idleEpisodes < 2 && progress.episodes < lastEpisode && !shouldEnd();) {
       const visited = progress.pairs.size;
       await walk.explore(plan);
       idleEpisodes = progress.pairs.size === visited ? idleEpisodes + 1 : 0;

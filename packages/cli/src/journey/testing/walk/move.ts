@@ -72,7 +72,7 @@ export const overlapping = (first: Move, second: Move): Move => ({
     await runWith(first, scene, async (command) => {
       const running = terminal.begin(command, (typed) => `${typed} & sleep 1`);
       secondRun ??= untilAtWork(running).then(runSecond);
-      await secondRun.finally(() => running.ended);
+      await secondRun;
       terminal.record("wait");
       await insist(terminal, command, await running.ended);
     });
