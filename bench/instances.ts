@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- instances [--agents N]`: twenty instances for each simulated node, in workloads of 1,000 replicas, until all are placed
- * and reported. The goal is 60 s for 100,000, with the lists and the verdict of `aether health` under a second afterwards.
+ * `npm run bench -- instances [--agents N] [--each=N] [--replicas=N] [--build NAME=FILE]`: twenty instances for each simulated node, in
+ * workloads of 1,000 replicas, until all are placed and reported; then the cluster idles. The goal is 60 s for 100,000, with the lists and
+ * the verdict of `aether health` under a second afterwards.
  */
 import { join } from "node:path";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -15,14 +16,21 @@ import { pause, Stage } from "./stage.ts";
 import { sum } from "./statistics.ts";
 
 const program = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
-const parsed = parseBench(process.argv.slice(2), { program, results: "", scratch: "" });
+const ownFlags = process.argv.filter((word) => /^--(each|replicas)=[1-9]\d*$/.test(word));
+const valueOf = (flag: string): string | undefined => ownFlags.find((word) => word.startsWith(flag))?.split("=")[1];
+const words = process.argv.slice(2).filter((word) => !ownFlags.includes(word));
+const parsed = parseBench(words, { program, results: "", scratch: "" });
 if (!parsed.ok) throw new Error(parsed.why);
 const { options } = parsed.request;
 requireOpenFiles(options.agents);
 
-const replicas = 1_000;
+const replicas = Number(valueOf("--replicas") ?? 1_000);
+const instancesPerNode = Number(valueOf("--each") ?? 20);
+/** Alert conditions are checked up to 5 s after a change, and that work belongs to the load. */
+const settleMs = 15_000;
+const idleMs = 20_000;
 const withinMs = 240_000;
-const workloads = Math.ceil((20 * options.agents) / replicas);
+const workloads = Math.ceil((instancesPerNode * options.agents) / replicas);
 const wanted = workloads * replicas;
 
 async function measure(market: Market): Promise<void> {
@@ -40,9 +48,12 @@ async function measure(market: Market): Promise<void> {
     let ready = await countReady();
     for (; ready < wanted && performance.now() - began < withinMs; ready = await countReady()) await pause(1_000);
     console.log(`${whole(ready)} are reported after ${seconds()} s`);
+    await pause(settleMs);
   });
   console.log(`CPU of all members for each: ${fixed(cpuMs / wanted, 2)} ms; elections: ${(await fleet.leader()).term - term}`);
   console.log(`resident: ${fleet.cluster.pids.map((pid) => whole(residentMiB(pid))).join(" / ")} MiB`);
+  const idle = await spentOn(fleet.cluster.pids, () => pause(idleMs));
+  console.log(`CPU of all members while idle: ${fixed((1_000 * idle.cpuMs) / idle.ms, 1)} ms a second`);
   for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"])
     console.log(`GET ${path}: ${whole((await spentOn([], () => fleet.read(place, path))).ms)} ms`);
 }

@@ -13,6 +13,8 @@ const fileIn = (folder: string, module: string): string => join(packages, `${mod
 /** Lets a program that imports any stub pass names to a `World`. Our tsconfig.json maps the module away, so our code cannot. */
 const plainNames = 'import type {} from "@aether/core/plain-names";\n';
 
+const givesControllers = (name: string): boolean => /^[a-z]\w*Controllers?$/.test(name) && name !== "startControllers";
+
 /** Where an export is now, as "MODULE#NAME": by its own line, else its module's adapter or line, else the longest moved prefix. */
 function locate(moves: Table, module: string, name: string): string {
   const own = moves[`${module}#${name}`];
@@ -35,7 +37,13 @@ export function writeStubs(): void {
     const reexport = (keyword: string, names: string | undefined): string[] =>
       (names?.split(" ") ?? []).map((name) => {
         const [target = "", current] = locate(moves, module, name).split("#");
-        return `${keyword} { ${current} as ${name} } from "${relative(dirname(stub), fileIn("src", target))}";\n`;
+        const from = (source: string): string => `from "${relative(dirname(stub), fileIn("src", source))}";\n`;
+        if (!givesControllers(name)) return `${keyword} { ${current} as ${name} } ${from(target)}`;
+        return [
+          `import { ${current} as ${name}Today } ${from(target)}`,
+          `import { withWatches as ${name}Adapter } ${from("compat/watches")}`,
+          `export const ${name} = ${name}Adapter(${name}Today);\n`,
+        ].join("");
       });
     const text = [plainNames, ...reexport("export", values[specifier]), ...reexport("export type", types[specifier])].join("");
     writeStub(stub, text);

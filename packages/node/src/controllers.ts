@@ -4,7 +4,8 @@ import { fromPure, type NodeController } from "./cluster/runner/controller.ts";
 import { Runner, type RunnerParts } from "./cluster/runner/runner.ts";
 import { modules, type ModulePorts } from "./modules.ts";
 
-export interface ControllerPorts extends Omit<ModulePorts, "now" | "timers">, Pick<RunnerParts, "timers" | "onError"> {
+export interface ControllerPorts
+  extends Omit<ModulePorts, "now" | "timers">, Pick<RunnerParts, "timers" | "onError" | "onSweepFoundWork"> {
   readonly registry: Registry;
 }
 

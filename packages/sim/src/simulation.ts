@@ -32,7 +32,16 @@ import { drawPlan, type RunOptions, type Plan } from "./plan/plan.ts";
 import type { RunReport } from "./run-report.ts";
 
 /** Virtual time that the parts of a run may take, in milliseconds. */
-const limits = { form: 60_000, reopen: 30_000, elect: 60_000, converge: 180_000, drain: 30_000, answer: 10_000, agents: 300_000 };
+const limits = {
+  form: 60_000,
+  reopen: 30_000,
+  elect: 60_000,
+  converge: 180_000,
+  drain: 30_000,
+  answer: 10_000,
+  agents: 300_000,
+  sweep: 500,
+};
 const watchers = 2;
 /** The time between two checks of the invariants. It grows with the tick, because members need some ticks to react (liveness-check.ts). */
 const pollMs = ({ tickMs }: Plan): number => Math.max(25, 2.5 * tickMs);
@@ -99,6 +108,9 @@ class Simulation {
     if (left !== null) await this.#must("a disk that is left is gone on with", limits.drain, () => left.done);
     const readmitted = every(50, world, () => (this.cluster.nodes.forEach((node) => this.#readmit(node)), true));
     await checkControllers(this.cluster, (rule, met) => this.#must(rule, limits.converge, () => readmitted() && met()));
+    this.cluster.sweeps.force(this.cluster.leader()?.store);
+    const sweptAt = world.now + limits.sweep;
+    await this.#pass(sweptAt, () => world.now >= sweptAt);
     if (this.#upgrade !== null) await this.#refuseLatecomer(this.#upgrade);
   }
 
@@ -268,10 +280,11 @@ class Simulation {
       await this.#must("an upgrade comes to its end", limits.converge, () => met() && upgrade.done);
       upgrade.resting = true;
     }
-    const settle = (rule: string, wrong: () => readonly string[]): Promise<void> => {
+    const settle = async (rule: string, wrong: () => readonly string[]): Promise<void> => {
       cluster.world.record("world", `waits until: ${rule}`);
       const settled = every(500, cluster.world, () => met() && wrong().length === 0);
-      return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
+      await this.#must(rule, limits.agents, settled, () => wrong().join("; "));
+      cluster.sweeps.force(cluster.leader()?.store);
     };
     if (this.#domains.agents !== undefined) {
       // A restore would undo what the last checks order.

@@ -39,7 +39,7 @@ export interface Condition<R = unknown> {
   readonly cost?: (world: World, id: string) => number;
   /** A second noun whose ids are subjects too. `check` may then get its row. */
   readonly alsoOf?: string;
-  /** For other nouns, the things of its own noun to check again when one of theirs changes. */
+  /** Not used: a change of anything that `check` has read checks the thing again. Conditions up to 0.7.0 have it. */
   readonly wokenBy?: Readonly<Record<string, (world: World, id: string) => readonly string[]>>;
   /** Null: all is well. "unknown" neither raises nor resolves. What depends on `now` alone is seen at the next sweep. */
   check(this: void, row: R, id: string, world: World, now: number): Finding | "unknown" | null;

@@ -21,6 +21,8 @@ export interface Table<R = unknown, I extends string = string> {
   readonly sums?: Readonly<Partial<Record<I, (row: R) => Sums>>>;
   /** When the row needs attention: cluster time, Unix milliseconds. Null: never. */
   readonly due?: (row: R) => number | null;
+  /** For a row that changes often: true if no rule decides differently after this change, so that its readers need no new review. */
+  readonly isRoutineChange?: (before: R, after: R) => boolean;
 }
 
 export type RowOf<T> = T extends Table<infer R> ? R : never;

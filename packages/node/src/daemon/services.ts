@@ -45,7 +45,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     return module;
   });
   const own = started.flatMap(({ controllers = [] }) => controllers);
-  const runner = startControllers({ ...services, registry, clock: d.clock }, (shared) => [...shared, ...own]);
+  const onSweepFoundWork = (): void => void (services.metrics.sweepsWithWork += 1);
+  const runner = startControllers({ ...services, registry, clock: d.clock, onSweepFoundWork }, (shared) => [...shared, ...own]);
 
   let stopped: Promise<void> | undefined;
   /** Leadership goes first and the member last, with the modules between them. */

@@ -1,8 +1,8 @@
 /** The leader's controller of the private network. It keeps the rows of nodes and addresses in line with agents, placements and files. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { currentGeneration, generations } from "@aether/core/internal/cluster/generation/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
@@ -32,19 +32,6 @@ const relaySearchMs = 1_000;
 
 export const networkController: NodeController = {
   name: "network",
-  watches: [
-    clusters.name,
-    generations.name,
-    agents.name,
-    entrances.name,
-    placements.name,
-    workloads.name,
-    services.name,
-    deployments.name,
-    migrations.name,
-    networkNodes.name,
-    networkAddresses.name,
-  ],
   start(context) {
     const term = new NetworkReconciler(context);
     return { reconcile: (wakeup, now) => term.pass(wakeup, now) };

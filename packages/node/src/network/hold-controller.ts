@@ -2,7 +2,6 @@
  * The leader's controller of held addresses (docs/internals/network/README.md#reuse). It adds what no row says: whether a node is silent
  * though not lost, and for how long the lost nodes have been back.
  */
-import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { batchMax, ReviewNetworkHolds } from "@aether/core/internal/network/address/commands";
@@ -18,8 +17,6 @@ const sampleMs = 10_000;
 
 export const holdController = (ports: HoldPorts): NodeController => ({
   name: "network-holds",
-  // Needs no wake-up for any other table: it polls while an address is held.
-  watches: [networkAddresses.name, agents.name],
   start(context) {
     const term = new HoldReconciler(ports, context);
     return { reconcile: (wakeup, now) => term.pass(wakeup, now) };

@@ -12,8 +12,6 @@ export interface GitControllerPorts extends FollowerPorts {
 export function gitControllers(ports: GitControllerPorts, followers: Map<string, Follower>): readonly NodeController[] {
   const follow: NodeController = {
     name: "git-sources",
-    // Needs no wake-up for any other table: it polls each source at its interval, and a commit's health until that is good.
-    watches: [gitSources.name, "ownership", "deployment", "operator"],
     gapMs: 50,
     start: (context) => {
       const own = new Map<string, Follower>();
@@ -42,7 +40,6 @@ export function gitControllers(ports: GitControllerPorts, followers: Map<string,
   const tidy: NodeController = {
     name: "git-copies",
     runsOn: "member",
-    watches: [gitSources.name],
     gapMs: 5_000,
     start: ({ world }) => ({
       reconcile: async () => {

@@ -62,7 +62,11 @@ export function backupPort(parts: StartParts, { store, gateway }: Running, log: 
   };
   const pusher = new Pusher({ ...common, remote: "/remote.git", push });
   node.backups = { home, controller };
-  return { current: { passes: { write: (wakeIn) => controller.look(wakeIn), push: (wakeIn) => pusher.look(wakeIn) } } };
+  return {
+    current: {
+      passes: { write: (wakeIn, world) => controller.look(wakeIn, world), push: (wakeIn, world) => pusher.look(wakeIn, world) },
+    },
+  };
 }
 
 /**

@@ -33,9 +33,11 @@ import { SimCloud } from "./cloud.ts";
 import { buildRegistry, rulesWithJobs, withIndexedSettings } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
 import type { StartParts } from "./start.ts";
+import { ForcedSweeps } from "./forced-sweeps.ts";
 
 /** A disk is "rotten" when the simulator has corrupted it, and "stale" when it was put back to an older image. `hold` asserts a rule. */
 export class Cluster {
+  readonly sweeps = new ForcedSweeps();
   /** The simulator's clock and scheduler, and not the rows that the product calls a world. */
   readonly world = new World();
   readonly plan: Plan;

@@ -71,12 +71,16 @@ export function startControllers(parts: StartParts, running: Running): void {
     backups: backupPort(parts, running, options.log),
     refusals: refuseStrangers(parts),
     drawId: () => String(cluster.stream("request ids").below(2 ** 32)),
+    onSweepFoundWork: (controller, work) => cluster.observe(() => cluster.sweeps.found(`${controller}: ${work}`)),
     // A controller that reads a log which was made to rot fails, and the log's own report stops the member.
     onError: (error) => void ((asError(error).name === "LogDamaged" && node.rotten === node.member) || cluster.failed(error)),
   };
   const paced = (controller: NodeController): NodeController =>
     isPaced && polling.includes(controller.name) ? { ...controller, gapMs: 2_000 } : controller;
-  node.build.startControllers(ports, (shared) => [...shared, ...added].map(paced).toSorted((a, b) => rankOf(a) - rankOf(b)));
+  const runner = node.build.startControllers(ports, (shared) =>
+    [...shared, ...added].map(paced).toSorted((a, b) => rankOf(a) - rankOf(b)),
+  );
+  cluster.sweeps.add(store, runner);
 }
 
 /** These controllers poll five times a second, which is needlessly often for the slow ticks of short runs, rollouts and migrations. */

@@ -1,36 +1,24 @@
 /** Keeps a `node-role` row for each node that has a role, and chooses the bundle that a bare host installs. */
 import { agents } from "../../cluster/agent/state.ts";
-import { clusters, supports } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Profile } from "../../kernel/labels.ts";
 import type { World } from "../../kernel/world.ts";
 import { deploymentChooser, deploymentChooserByProfile } from "../../maintenance/rollout/desired-system.ts";
 import { rollouts } from "../../maintenance/rollout/state.ts";
-import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
-import { pools } from "../../workloads/pool/state.ts";
-import { roleBundles, roleLabel, versionsOf } from "../catalogue/state.ts";
+import { hostDeployments } from "../../metal/objects/state.ts";
+import { roleLabel, versionsOf } from "../catalogue/state.ts";
 import { assignedAtOnce, AssignNodeRoles } from "./commands.ts";
 import { NodeRoleAssigned, NodeRoleReleased } from "./events.ts";
 import { nodeRoles, roleOf } from "./state.ts";
 
-const ofNodes = [agents, nodeRoles];
-const ofAll = [nodeClasses, roleBundles, hostDeployments, rollouts, pools, clusters];
-
 export const nodeRoleController: Controller = {
   name: "node-roles",
-  // Late for `node`: `isMemberNode` needs the row only for a member whose name is not of the form `n1`.
-  watches: [...ofNodes, ...ofAll].map(({ name }) => name),
   reconcile(world, wakeup) {
     if (!supports(world, "roleBundles")) return [];
-    const isAll = wakeup.sweep || ofAll.some(({ name }) => changedIds(wakeup, name).length > 0);
-    const nodes = isAll
-      ? [...world.all(agents), ...world.all(nodeRoles)].map(({ id }) => id)
-      : ofNodes.flatMap(({ name }) => changedIds(wakeup, name));
-    const due = assignRoles(world, nodes)
-      .map(({ id }) => id)
-      .toSorted();
+    const due = reviewEach(world, wakeup, [agents, nodeRoles], (node) => assignRoles(world, [node]).map(({ id }) => id));
     return Array.from({ length: Math.ceil(due.length / assignedAtOnce) }, (_, at) =>
       AssignNodeRoles.of("all", { nodes: due.slice(at * assignedAtOnce, (at + 1) * assignedAtOnce) }),
     );

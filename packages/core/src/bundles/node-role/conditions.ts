@@ -23,7 +23,6 @@ export const roleDrift: Condition<NodeRoleRow> = {
   about: "a node differs from the role bundle that it has installed",
   severity: "warning",
   forMs: 600_000,
-  wokenBy: { [nodeSystems.name]: (_world, node) => [node] },
   check({ role, report }, node, world) {
     // `system-drift` speaks for the nodes of a host deployment.
     const isDeployed = world.get(nodeSystems, node)?.row.report?.driver === "bundle";

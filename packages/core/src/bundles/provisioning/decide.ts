@@ -2,7 +2,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { nothing, reject } from "../../kernel/command.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { findBundles } from "../catalogue/find.ts";
@@ -84,15 +84,8 @@ function settle(world: World, id: string, now: number): readonly DomainEvent[] {
 
 export const provisioningController: Controller = {
   name: "provisionings",
-  // Late for `agent`: a new incarnation changes the node's role too.
-  watches: [provisionings.name, nodeRoles.name],
-  reconcile(world, wakeup, now) {
-    const awaiting = changedIds(wakeup, nodeRoles.name).flatMap((node) => world.by(provisionings, "awaits", node));
-    const rows = [
-      ...(wakeup.sweep ? world.all(provisionings) : awaiting),
-      ...wakeup.due.filter(({ noun }) => noun === provisionings.name),
-    ];
-    const ids = new Set([...rows.map(({ id }) => id), ...changedIds(wakeup, provisionings.name)]);
-    return [...ids].toSorted().flatMap((id) => (settle(world, id, now).length > 0 ? SettleProvisioning.of(id, {}) : []));
-  },
+  reconcile: (world, wakeup, now) =>
+    reviewEach(world, wakeup, [provisionings], (id) =>
+      settle(world, id, now).length > 0 ? [SettleProvisioning.of(id, {})] : [],
+    ),
 };

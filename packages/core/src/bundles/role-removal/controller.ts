@@ -3,9 +3,9 @@
  * that taking the role away a second time removes nothing unless somebody asks again.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { clusters, supports } from "../../cluster/cluster/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOf } from "../../maintenance/operation/state.ts";
@@ -16,29 +16,20 @@ import { reviewedAtOnce, ReviewRoleRemovals } from "./commands.ts";
 import { RoleRemovalClosed, RoleRemovalOrdered } from "./events.ts";
 import { isFinished, roleRemovals } from "./state.ts";
 
-const ofNodes = [agents, roleRemovals, nodeSystems];
-const ofAll = [nodeClasses, clusters];
-
 export const roleRemovalController: Controller = {
   name: "role-removals",
-  // Late for `node`: `isMemberNode` needs the row only for a member whose name is not of the form `n1`.
-  // Late for `node-reboot`, `operation`, `operation-target`, `reboot`: a class's removal waits while one of them holds the node.
-  watches: [...ofNodes, ...ofAll].map(({ name }) => name),
   reconcile(world, wakeup, now) {
     if (!supports(world, "roleRemoval")) return [];
-    const isAll = wakeup.sweep || ofAll.some(({ name }) => changedIds(wakeup, name).length > 0);
-    const nodes = isAll ? listConcerned(world) : ofNodes.flatMap(({ name }) => changedIds(wakeup, name));
-    const due = [...new Set(nodes)].filter((node) => reviewRemoval(world, node, now).length > 0).toSorted();
+    const isDeclared = [...world.all(nodeClasses)].some(({ row }) => row.removeRoleBundle !== undefined);
+    if (!isDeclared && world.count(roleRemovals) === 0) return [];
+    const due = reviewEach(world, wakeup, [agents, roleRemovals], (node) =>
+      reviewRemoval(world, node, now).length > 0 ? [node] : [],
+    );
     return Array.from({ length: Math.ceil(due.length / reviewedAtOnce) }, (_, at) =>
       ReviewRoleRemovals.of("all", { nodes: due.slice(at * reviewedAtOnce, (at + 1) * reviewedAtOnce) }),
     );
   },
 };
-
-function listConcerned(world: World): readonly string[] {
-  const isDeclared = [...world.all(nodeClasses)].some(({ row }) => row.removeRoleBundle !== undefined);
-  return [...world.all(roleRemovals), ...(isDeclared ? world.all(agents) : [])].map(({ id }) => id);
-}
 
 export function reviewRemoval(world: World, node: string, now: number): readonly DomainEvent[] {
   const row = world.get(roleRemovals, node)?.row;

@@ -1,4 +1,5 @@
 /** The noun `agent-token`. It is in no backup, so a restore cannot make a token valid again. */
+import { dueIds } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { ForgetAgentToken } from "./commands.ts";
 import { tokenRules } from "./decide.ts";
@@ -14,7 +15,6 @@ export const agentToken = defineNoun({
   routes: [tokenRoutes],
   controller: {
     name: "agent-tokens",
-    watches: [tokens.name],
-    reconcile: (_world, { due }) => due.map(({ id }) => ForgetAgentToken.of(id, {})),
+    reconcile: (_world, wakeup) => dueIds(wakeup, tokens.name).map((id) => ForgetAgentToken.of(id, {})),
   },
 });

@@ -4,15 +4,13 @@ import { members } from "../member/state.ts";
 import { diskFull, whyDiskIsFull } from "./full-disk.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
-import { describeDeletedMachine, listNodesOfDeletedMachines } from "../member/deleted-machine.ts";
+import { describeDeletedMachine } from "../member/deleted-machine.ts";
 
 export const nodeLost: Condition<AgentRow> = {
   name: "node-lost",
   about: "an agent that is on duty has been silent for 30 s",
   severity: "warning",
   forMs: 0,
-  // Late for `volume-backup`, `workload`: they only choose the advice.
-  wokenBy: { node: (_world, name) => [name], instance: (_world, name) => [name], volume: listNodesOfDeletedMachines },
   check(row, name, world) {
     const deleted = row.managed ? describeDeletedMachine(world, name) : undefined;
     if (deleted !== undefined) return deleted;

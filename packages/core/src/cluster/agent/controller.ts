@@ -1,6 +1,6 @@
 /** Turns due times into commands, and makes the agent of a member's node follow that member's duty. */
 import type { Command } from "../../kernel/command.ts";
-import type { Controller } from "../../kernel/controller.ts";
+import { dueIds, type Controller } from "../../kernel/controller.ts";
 import { members, type NodeRow } from "../member/state.ts";
 import { DrainAgent, ExpireAgent, ShutDownAgent, UndrainAgent } from "./commands.ts";
 import { agents, agentLifecycle, type AgentRow } from "./state.ts";
@@ -8,9 +8,8 @@ import { isDrained } from "./transitions.ts";
 
 export const agentController: Controller = {
   name: "agents",
-  watches: [agents.name, members.name],
-  reconcile: (world, { due }) => [
-    ...due.filter(({ noun }) => noun === agents.name).map(({ id }) => ExpireAgent.of(id, {})),
+  reconcile: (world, wakeup) => [
+    ...dueIds(wakeup, agents.name).map((id) => ExpireAgent.of(id, {})),
     ...[...world.all(members)].flatMap(({ id, row }) => follow(row, world.get(agents, id)?.row)),
   ],
 };

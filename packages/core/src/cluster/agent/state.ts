@@ -9,6 +9,7 @@ import type { Contact, Duty } from "../member/transitions.ts";
 import type { AgentEvent, Report } from "./events.ts";
 import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
 import { levelSupports, type AgentFeature } from "../../kernel/features.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 
 export interface AgentRow {
   /** SHA-256 of its public key; null while it is expected. */
@@ -134,6 +135,7 @@ export const agents: Table<
     ],
   },
   due: dueOf,
+  isRoutineChange: isRecount,
 };
 
 /** Feature level 7 brought log sinks. An agent that only observes runs no workloads, and so has no lines. */
@@ -271,3 +273,15 @@ const fresh = (before: AgentRow | undefined, { index, at }: EventContext): Agent
   handover: before !== undefined && takesLease(before, null) ? index : (before?.handover ?? null),
   ...(before && withFormerHost(before, before.left ? before.since.index : index)),
 });
+
+/**
+ * Whether a later report of the same boot and generation has changed only how many things run, and neither from nor to none. An agent sends
+ * such a report whenever an instance starts or ends on its node.
+ */
+function isRecount(before: AgentRow, after: AgentRow): boolean {
+  if (before.report === null || after.report === null || before.report === after.report) return false;
+  const { stamp, state } = before.report;
+  if (state.running === 0 || after.report.state.running === 0) return false;
+  if (stamp.boot !== after.report.stamp.boot || stamp.epoch.generation !== after.report.stamp.epoch.generation) return false;
+  return isSameJson(before, { ...after, report: { stamp, state: { ...after.report.state, running: state.running } } });
+}

@@ -25,7 +25,6 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     about: "backups do not reach the remote",
     severity: "warning",
     forMs: 900_000,
-    wokenBy: { cluster: (_world, name) => [name] },
     check({ pushFailed }, _name, world) {
       const cluster = theCluster(world)?.row;
       // The failure stays in the row when the remote is taken out of the configuration.

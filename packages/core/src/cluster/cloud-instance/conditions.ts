@@ -10,7 +10,6 @@ export const cloudInstanceHeld: Condition<CloudInstanceRow> = {
   severity: "warning",
   forMs: 0,
   recheckMs: 30_000,
-  // Needs no wake-up for `agent`, `node`: they tell that the node has left, which ends the alert at its next recheck.
   check(row, node, world) {
     const isWanted = (row.agent === undefined ? world.get(members, node) : world.get(agents, node))?.row.left === false;
     if (!isWanted || row.state === "running") return null;

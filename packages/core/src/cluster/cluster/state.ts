@@ -5,6 +5,7 @@ import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { ClusterEvent, ClusterInitialised, ClusterRecovered, LogTimeRewound } from "./events.ts";
 import { levelSupports, type Feature } from "../../kernel/features.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 
 export interface Refusal {
   /** What was refused and why, e.g. "connect: no certificate". */
@@ -74,7 +75,11 @@ export interface ClusterRow {
   readonly timesAhead?: readonly TimesAhead[];
 }
 
-export const clusters: Table<ClusterRow> = { name: "cluster" };
+export const clusters: Table<ClusterRow> = {
+  name: "cluster",
+  // Nearly every rule reads this row, and a busy cluster records a checkpoint every few seconds.
+  isRoutineChange: (before, after) => isSameJson(before, { ...after, checkpoint: before.checkpoint, refusals: before.refusals }),
+};
 
 /** Unix milliseconds. `clock`: the leader's clock when it noticed. `log`: the time at which entries stand still until the clock reaches it. */
 export interface TimesAhead {

@@ -16,14 +16,7 @@ export const memberDown: Condition<NodeRow> = {
   about: "the leader has lost contact with a member",
   severity: "warning",
   forMs: 0,
-  // Needs no wake-up for `cluster`: the provider only chooses the advice.
-  // Late for `agent`, `disruption`, `volume`, `volume-backup`, `workload`: the recheck follows replacements and volumes.
   recheckMs: 10_000,
-  wokenBy: {
-    instance: (_world, name) => [name],
-    "node-reboot": (_world, name) => [name],
-    [targets.name]: (_world, id) => id.split("/").slice(1),
-  },
   check(row, name, world) {
     if (!isExpected(row) || row.contact === "reachable") return null;
     return row.contact === "lost" && !isDownOnPurpose(world, name) ? describeSilentMember(world, name) : "unknown";
@@ -40,8 +33,6 @@ function isBeingReplaced(world: World, name: string): boolean {
   const disruption = disruptionOf(world);
   return disruption?.purpose === "replace" && disruption.node === name;
 }
-
-const clusterId = (world: World): readonly string[] => [theCluster(world)?.id ?? ""];
 
 export const isExpected = (row: NodeRow): boolean => hasJoined(row) && !row.left && row.duty !== "shutting-down";
 
@@ -104,9 +95,7 @@ export const quorumMargin: Condition = {
   about: "voters are lost, and one more failure would stop the cluster",
   severity: "critical",
   forMs: 60_000,
-  // Late for `agent`, `volume`, `volume-backup`, `workload`: they only choose the advice.
   recheckMs: 30_000,
-  wokenBy: { node: clusterId, instance: clusterId, disruption: clusterId, "node-reboot": clusterId, [targets.name]: clusterId },
   check(_row, _id, world) {
     const voters = votersOf(world);
     const silent = voters.filter((row) => isSilent(row) && isExpected(row)).map(({ name }) => name);

@@ -20,9 +20,6 @@ export function describeDeletedMachine(world: World, node: string): DeletedMachi
   return { summary: `the machine of ${node} was deleted at ${machine.provider}`, next: chooseNextStep(world, node) };
 }
 
-export const listNodesOfDeletedMachines = (world: World): readonly string[] =>
-  world.by(cloudInstances, "why", deletedAtVendor).map(({ id }) => id);
-
 function isMissed(world: World, machine: CloudInstanceRow): boolean {
   if (machine.agent === undefined) return world.get(members, machine.node)?.row.left === false;
   const agent = world.get(agents, machine.node)?.row;

@@ -11,7 +11,6 @@ export const certificateEnding: Condition<CertificateRow> = {
   about: "a host has no valid certificate, or one that ends soon",
   severity: "warning",
   forMs: 600_000,
-  wokenBy: { [cloudCertificates.name]: (_world, host) => [host] },
   check(row, host, world, now) {
     if (row.retiredAt !== undefined) return null;
     const finding = row.source === "secret" ? checkGiven(row, host, now) : checkIssued(row, host, now);

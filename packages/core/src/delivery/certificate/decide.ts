@@ -1,7 +1,7 @@
 /** The rules and the controller of host certificates: every host that is routed with TLS has a row, and its key is kept as a secret. */
 import { supports } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { cloudCertificates } from "../cloud-certificate/state.ts";
@@ -22,7 +22,15 @@ import {
   SyncCertificate,
 } from "./commands.ts";
 import * as events from "./events.ts";
-import { acmeAccountPath, certificates, inspectionOf, pathOf, secretRevisionOf, type CertificateRow } from "./state.ts";
+import {
+  openOrderMs,
+  acmeAccountPath,
+  certificates,
+  inspectionOf,
+  pathOf,
+  secretRevisionOf,
+  type CertificateRow,
+} from "./state.ts";
 
 const noCertificate = (host: string) => reject("not_found", `no route of ${host} has TLS`, "see: aether ingress tls list");
 const ifWanted = (world: World, host: string, event: DomainEvent) =>
@@ -131,13 +139,10 @@ function keyRemoval(world: World, { source, secret }: CertificateRow): readonly 
   return source !== "secret" && sealedAt(world, secret) !== undefined ? [SecretRemoved.of(secret, {})] : [];
 }
 
-/** Longer than any order takes. */
-const openOrderMs = 600_000;
-
 /**
  * Whether a certificate outlives its last route. Let's Encrypt issues only five for one name in seven days
  * (https://letsencrypt.org/docs/rate-limits/), so ordering one for each attempt at a first deployment would leave the site without HTTPS.
- * The cluster's own authority has no limit. The periodic sweep finds the ones that have expired.
+ * The cluster's own authority has no limit.
  */
 function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean {
   if (row.source !== "acme" || !supports(world, "certificateRetirement")) return false;
@@ -148,22 +153,17 @@ function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean
 
 export const certificateController: Controller = {
   name: "host-certificates",
-  // Late for `certificate`, `cloud-certificate`, `cluster`, `secret-store`: they decide whether a certificate that no route asks for is
-  // still worth keeping.
-  watches: [routings.name, secrets.name],
-  reconcile: (world, wakeup, now) => {
-    const changed = wakeup.sweep ? [...world.all(routings)].map(({ id }) => id) : changedIds(wakeup, routings.name);
-    const known = [
-      ...(wakeup.sweep ? world.all(certificates) : changed.flatMap((id) => world.by(certificates, "routing", id))),
-      ...changedIds(wakeup, secrets.name).flatMap((path) => world.by(certificates, "secret", path)),
-    ];
-    const routes = changed.flatMap((id) => world.get(routings, id)?.row.routing.routes.filter(isHttp) ?? []);
-    const hosts = new Set([
-      ...known.map(({ id }) => id),
-      ...routes.flatMap(({ host, tls }) => (tls === undefined ? [] : [host])),
-    ]);
-    return [...hosts]
-      .toSorted()
-      .flatMap((host) => (syncEvents(world, host, now).length === 0 ? [] : [SyncCertificate.of(host, {})]));
+  reconcile(world, wakeup, now) {
+    const needsSync = (host: string): boolean => syncEvents(world, host, now).length > 0;
+    const known = reviewEach(world, wakeup, [certificates], (host) => (needsSync(host) ? [host] : []));
+    const routed = reviewEach(world, wakeup, [routings], (id) => {
+      const routes =
+        world
+          .get(routings, id)
+          ?.row.routing.routes.filter(isHttp)
+          .filter(({ tls }) => tls !== undefined) ?? [];
+      return routes.map(({ host }) => host).filter(needsSync);
+    });
+    return [...new Set([...known, ...routed])].toSorted().map((host) => SyncCertificate.of(host, {}));
   },
 };

@@ -33,7 +33,16 @@ export interface CertificateRow extends Wanted {
 export const certificates: Table<CertificateRow, "routing" | "secret"> = {
   name: "certificate",
   indexes: { routing: (row) => [row.routing], secret: (row) => [pathOf(row.secret)] },
+  // A certificate without a route is kept until its order has ended and it has expired.
+  due({ retiredAt, challenge, issued }) {
+    if (retiredAt === undefined) return null;
+    return Math.max(challenge === null ? 0 : retiredAt + openOrderMs, issued?.notAfter ?? 0);
+  },
 };
+
+/** Longer than any order takes. */
+export const openOrderMs = 600_000;
+
 export const acmeServers: Table<AcmeServer> = { name: "acme" };
 
 export interface AcmeZoneRow {

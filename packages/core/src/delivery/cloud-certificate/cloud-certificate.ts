@@ -2,7 +2,6 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
-import { certificates } from "../certificate/state.ts";
 import { cloudCertificateController, cloudCertificateRules } from "./decide.ts";
 import { cloudCertificateEvents } from "./events.ts";
 import { cloudCertificateProblem } from "./show.ts";
@@ -13,7 +12,6 @@ const cloudCertificateStuck: Condition<CloudCertificateRow> = {
   about: "a cloud's certificate is not issued, attached, renewed or deleted",
   severity: "warning",
   forMs: 600_000,
-  wokenBy: { [certificates.name]: (_world, host) => [host] },
   check(row, host, world, now) {
     const problem = cloudCertificateProblem(world, host, row, now);
     if (problem === "") return null;

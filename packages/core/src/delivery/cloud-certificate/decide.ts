@@ -1,7 +1,7 @@
 /** The rules and the controller of a cloud's certificates: every host whose route has `tls = "cloud"` has a row. */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type Decision } from "../../kernel/command.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
@@ -108,20 +108,13 @@ function syncEvents(world: World, host: string): readonly DomainEvent[] {
 
 export const cloudCertificateController: Controller = {
   name: "cloud-certificates",
-  watches: [routings.name, certificates.name, cloudCertificates.name],
-  reconcile: (world, wakeup) => {
-    const changed = wakeup.sweep ? [...world.all(routings)].map(({ id }) => id) : changedIds(wakeup, routings.name);
-    const known = wakeup.sweep
-      ? [...world.all(cloudCertificates)]
-      : changed.flatMap((id) => world.by(cloudCertificates, "routing", id));
-    const routes = changed.flatMap((id) => world.get(routings, id)?.row.routing.routes.filter(hasCloudTls) ?? []);
-    const hosts = new Set([
-      ...known.map(({ id }) => id),
-      ...routes.map(({ host }) => host),
-      ...changedIds(wakeup, certificates.name),
-    ]);
-    return [...hosts]
-      .toSorted()
-      .flatMap((host) => (syncEvents(world, host).length === 0 ? [] : [commands.SyncCloudCertificate.of(host, {})]));
+  reconcile(world, wakeup) {
+    const needsSync = (host: string): boolean => syncEvents(world, host).length > 0;
+    const known = reviewEach(world, wakeup, [cloudCertificates], (host) => (needsSync(host) ? [host] : []));
+    const routed = reviewEach(world, wakeup, [routings], (id) => {
+      const routes = world.get(routings, id)?.row.routing.routes.filter(hasCloudTls) ?? [];
+      return routes.map(({ host }) => host).filter(needsSync);
+    });
+    return [...new Set([...known, ...routed])].toSorted().map((host) => commands.SyncCloudCertificate.of(host, {}));
   },
 };

@@ -5,7 +5,7 @@
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import { reject } from "../../kernel/command.ts";
-import type { Controller } from "../../kernel/controller.ts";
+import { dueIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -34,9 +34,8 @@ const punctualMs = 60_000;
 
 export const lifetimeController: Controller = {
   name: "lifetimes",
-  watches: [services.name],
-  reconcile(world, { due }) {
-    const applications = due.flatMap(({ id }) => world.get(services, id)?.row.application ?? []);
+  reconcile(world, wakeup) {
+    const applications = dueIds(wakeup, services.name).flatMap((id) => world.get(services, id)?.row.application ?? []);
     return [...new Set(applications)].map((application) => CheckLifetime.of(application, {}));
   },
 };

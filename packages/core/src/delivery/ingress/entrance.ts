@@ -20,7 +20,6 @@ import { entranceAddressChanged } from "./public-hosts.ts";
 /** Forgets the entrance of a node that has left, and one that was to close when its node was lost. */
 const controller: Controller = {
   name: "entrances",
-  watches: [entrances.name, agents.name],
   reconcile: (world) =>
     [...world.all(entrances)].flatMap(({ id, row }) => {
       const agent = world.get(agents, id)?.row;

@@ -1,10 +1,10 @@
 /** The addresses of an entrance that belong into DNS records, and the alert for a change of them. */
-import { clusters, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { publicAddresses } from "../../cluster/public-address/state.ts";
 import { createdResourcesIn } from "../../config/created-resources.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { entrances, type EntranceRow } from "./state.ts";
+import type { EntranceRow } from "./state.ts";
 import { describeAddressChange, type AddressChange } from "./address-change.ts";
 
 /** The address of the load balancer that Aether has created. Every entrance on a machine of the cloud is behind it. */
@@ -28,10 +28,6 @@ export const entranceAddressChanged: Condition<EntranceRow> = {
   severity: "warning",
   forMs: 0,
   recheckMs: 60_000,
-  wokenBy: {
-    [publicAddresses.name]: (_world, node) => [node],
-    [clusters.name]: (world) => [...world.all(entrances)].map(({ id }) => id),
-  },
   check: (row, node, world, now) => {
     const change = findAddressChange(world, node, row);
     if (change === undefined || now - change.at >= alertMs) return null;

@@ -1,6 +1,6 @@
 import { entrances } from "../ingress/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
-import { routings, type RoutingRow } from "./state.ts";
+import type { RoutingRow } from "./state.ts";
 
 /** It does not fire for an entrance that is open but silent: the alert of that node covers the case. */
 export const routesUnserved: Condition<RoutingRow> = {
@@ -8,7 +8,6 @@ export const routesUnserved: Condition<RoutingRow> = {
   about: "a service has routes, and no node is an entrance",
   severity: "warning",
   forMs: 30_000,
-  wokenBy: { [entrances.name]: (world) => Array.from(world.all(routings), ({ id }) => id) },
   check: ({ routing }, name, world) =>
     routing.routes.length === 0 || world.count(entrances) > 0
       ? null

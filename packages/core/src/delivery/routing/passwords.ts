@@ -1,7 +1,7 @@
 /** The secrets with the routes' passwords: entrances may read them, and learn from their views when one has changed. */
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -34,12 +34,8 @@ export function passwordEvents(world: World, id: string): readonly DomainEvent[]
 
 export const passwordController: Controller = {
   name: "route-passwords",
-  watches: [routings.name, secrets.name],
-  reconcile(world, wakeup) {
-    const ofSecrets = changedIds(wakeup, secrets.name).flatMap((path) => world.by(routings, "secret", path));
-    const ids = wakeup.sweep
-      ? world.by(routings, "needs", routingNeeds.controls).map(({ id }) => id)
-      : [...changedIds(wakeup, routings.name), ...ofSecrets.map(({ id }) => id)];
-    return [...new Set(ids)].flatMap((id) => (passwordEvents(world, id).length === 0 ? [] : [SyncRoutingPasswords.of(id, {})]));
-  },
+  reconcile: (world, wakeup) =>
+    reviewEach(world, wakeup, [routings], (id) =>
+      passwordEvents(world, id).length === 0 ? [] : [SyncRoutingPasswords.of(id, {})],
+    ),
 };

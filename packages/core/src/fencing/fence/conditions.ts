@@ -1,12 +1,5 @@
 import { post, type Condition } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
-import { placements } from "../../workloads/placement/state.ts";
 import { isUnsettled, showFence } from "./show.ts";
-
-const nodeOfPlacement = (world: World, id: string): readonly string[] => {
-  const row = world.get(placements, id)?.row;
-  return row?.exclusive === true ? [row.node] : [];
-};
 
 function commandToAction(node: string, command: string) {
   const path = `/v1/fences/${node}`;
@@ -43,8 +36,5 @@ export const fenceUnproven: Condition = {
   recheckMs: 30_000,
   // Singletons may wait for an earlier host of a name that never had a fence.
   alsoOf: "agent",
-  // Late for `cluster`, `fencing`, `instance`, `machine`, `node`, `pool`, `volume`, `workload`: they decide whether work is stranded, and
-  // which levels the fence has.
-  wokenBy: { placement: nodeOfPlacement },
   check,
 };

@@ -1,4 +1,5 @@
 /** The noun `dashboard`. It is in no backup: a restore must not bring back a session. */
+import { dueIds } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { ExpireDashboardSession } from "./commands.ts";
 import { dashboardRules } from "./decide.ts";
@@ -14,7 +15,6 @@ export const dashboard = defineNoun({
   routes: [dashboardRoutes],
   controller: {
     name: "dashboard-sessions",
-    watches: [dashboards.name],
-    reconcile: (_world, { due }) => due.map(({ id }) => ExpireDashboardSession.of(id, {})),
+    reconcile: (_world, wakeup) => dueIds(wakeup, dashboards.name).map((id) => ExpireDashboardSession.of(id, {})),
   },
 });

@@ -1,4 +1,5 @@
 /** The nouns `oidc` and `login`. They are in no backup: a restore must not bring back a grant or a login. */
+import { dueIds } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { ForgetLogins } from "./commands.ts";
 import { loginRules, oidcRules } from "./decide.ts";
@@ -23,7 +24,6 @@ export const login = defineNoun({
   routes: [loginRoutes],
   controller: {
     name: "logins",
-    watches: [logins.name],
-    reconcile: (_world, { due }) => due.map(({ id }) => ForgetLogins.of(id, {})),
+    reconcile: (_world, wakeup) => dueIds(wakeup, logins.name).map((id) => ForgetLogins.of(id, {})),
   },
 });

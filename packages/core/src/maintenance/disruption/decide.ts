@@ -7,14 +7,7 @@
  */
 import { BeginDisruption, EndDisruption } from "../../cluster/disruption/commands.ts";
 import { DisruptionEnded } from "../../cluster/disruption/events.ts";
-import {
-  budgetId,
-  budgetRefusal,
-  disruptionOf,
-  disruptions,
-  takeBudget,
-  type DisruptionRow,
-} from "../../cluster/disruption/state.ts";
+import { budgetId, budgetRefusal, disruptionOf, takeBudget, type DisruptionRow } from "../../cluster/disruption/state.ts";
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { reject } from "../../kernel/command.ts";
 import type { Controller } from "../../kernel/controller.ts";
@@ -24,7 +17,7 @@ import { members } from "../../cluster/member/state.ts";
 import { powers } from "../../fencing/power/state.ts";
 import { targets } from "../operation/state.ts";
 import { nodeReboots } from "../reboot/state.ts";
-import { rotations, runningRotation } from "../../identity/rotation/state.ts";
+import { runningRotation } from "../../identity/rotation/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 
@@ -73,16 +66,6 @@ function hasMachineSince(world: World, node: string, index: number): boolean {
 
 export const disruptionController: Controller = {
   name: "disruptions",
-  watches: [
-    disruptions.name,
-    members.name,
-    powers.name,
-    nodeReboots.name,
-    targets.name,
-    rotations.name,
-    machines.name,
-    cloudInstances.name,
-  ],
   reconcile: (world, _wakeup, now) => {
     const row = disruptionOf(world);
     return row !== undefined && (now >= row.until || isOver(world, row))

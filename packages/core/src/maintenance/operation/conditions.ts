@@ -1,6 +1,5 @@
 /** The alerts for an operation that has failed, and for one that waits for a person. */
 
-import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasOwnDrain } from "./node-state.ts";
@@ -14,8 +13,6 @@ export const operationStopped: Condition<OperationRow> = {
   severity: "warning",
   forMs: 0,
   recheckMs: 10_000,
-  // Late for `agent`, `node`, `operation-target`, `reboot`: they tell whether a newer operation has taken a node over, and whether a node
-  // is still drained.
   check(row, id, world) {
     // Things that such an operation has failed on are as they were, unless it says that they need an operator.
     if (row.stopped === null || (row.holds !== undefined && row.ended?.as !== "needs-operator")) return null;
@@ -40,11 +37,6 @@ export const operationBlocked = (catalog: Catalog): Condition<OperationRow> => (
   severity: "warning",
   forMs: 15 * 60_000,
   recheckMs: 10_000,
-  // Late for `node`, `advance()`: the check asks the runner what the operation waits for. Only a target's or an agent's change asks again.
-  wokenBy: {
-    [targets.name]: (_world, id) => id.split("/", 1),
-    [agents.name]: (world) => world.by(operations, "is", "open").map(({ id }) => id),
-  },
   check(row, id, world, now) {
     const operation = row.ended === null && row.stopped === null && row.paused === null && findOperation(world, catalog, id);
     const blocker = operation && operation.count("active") === 0 && advance({ world, operation, now }).blocker;

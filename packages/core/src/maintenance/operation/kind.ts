@@ -38,8 +38,6 @@ export interface Kind<Spec = unknown, Params = unknown> {
   readonly attemptsMax?: number;
   /** How long its rows stay after the end. Default: a week. */
   readonly keptMs?: number;
-  /** Nouns that its steps read besides agents, members, workloads, placements and fence locks. */
-  readonly watches?: readonly string[];
   /** While this returns a blocker, no target is prepared or disturbed. Targets that were changed go on to their end. */
   blocker?(world: World, spec: Spec, now: number): { readonly why: string; readonly command: string } | null;
   /** Whether two different people must approve its plan, whatever policy is asked for. */

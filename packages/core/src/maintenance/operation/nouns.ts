@@ -1,18 +1,11 @@
 /** The nouns `operation` and `operation-target`. They are in no backup: a restore starts no work on nodes. */
 import { agents } from "../../cluster/agent/state.ts";
-import { clusters } from "../../cluster/cluster/state.ts";
-import { disruptions } from "../../cluster/disruption/state.ts";
-import { members } from "../../cluster/member/state.ts";
-import { upgrades } from "../../cluster/upgrade/state.ts";
-import { services } from "../../delivery/application/state.ts";
 import { fences } from "../../fencing/fence/state.ts";
-import { fencings } from "../../fencing/levels/state.ts";
 import { powers } from "../../fencing/power/state.ts";
 import type { Controller, Wakeup } from "../../kernel/controller.ts";
 import { defineNoun, type Noun } from "../../kernel/noun.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { nodeReboots } from "../reboot/state.ts";
 import { AdvanceOperation, changedNodesMax } from "./commands.ts";
 import { operationBlocked, operationStopped } from "./conditions.ts";
 import { operationRules, targetRules } from "./decide.ts";
@@ -42,14 +35,8 @@ export const operationNouns = (catalog: Catalog): readonly Noun[] => [
   }),
 ];
 
-const read = [operations, targets, clusters, agents, members, workloads, placements];
-const guards = [disruptions, nodeReboots, upgrades, fences, fencings, powers, services];
-
 const operationController = ({ kinds }: Catalog): Controller => ({
   name: "operations",
-  // Needs no wake-up for `machine`: it only decides whether the end of a target also ends its drain.
-  // Needs no wake-up for `reboot`: the nodes that a reboot keeps busy are in `node-reboot`.
-  watches: [...new Set([...[...read, ...guards].map(({ name }) => name), ...kinds.flatMap(({ watches = [] }) => watches)])],
   reconcile(world, wakeup, now) {
     const open = world.by(operations, "is", "open");
     const nodes = open.length === 0 ? undefined : changedNodes(wakeup);

@@ -1,4 +1,5 @@
 /** The noun `protection`. Operations begin and end it. It is in no backup, like them. */
+import { dueIds } from "../../kernel/controller.ts";
 import { nothing } from "../../kernel/command.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { NodeName } from "../../kernel/fields.ts";
@@ -19,7 +20,6 @@ export const protection = defineNoun({
   evolve: evolveProtection,
   controller: {
     name: "protections",
-    watches: [protections.name],
-    reconcile: (_world, { due }) => due.flatMap(({ noun, id }) => (noun === protections.name ? ExpireProtection.of(id, {}) : [])),
+    reconcile: (_world, wakeup) => dueIds(wakeup, protections.name).map((id) => ExpireProtection.of(id, {})),
   },
 });

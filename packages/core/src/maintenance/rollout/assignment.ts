@@ -41,7 +41,7 @@ export const nodeSystemView: NounView<NodeSystemRow, NodeSystemView> = {
 
 /** The nodes whose `node-system` row does not match the deployments' selection. Without `nodes`, all nodes are checked. */
 export function findUnassigned(world: World, nodes?: Iterable<string>): readonly string[] {
-  if (world.count(hostDeployments) + world.count(nodeSystems) === 0) return [];
+  if (world.count(hostDeployments) === 0 && world.count(nodeSystems) === 0) return [];
   const all = nodes ?? [...world.all(agents), ...world.all(nodeSystems)].map(({ id }) => id).toSorted();
   return assign(world, new Set(all)).map(({ id }) => id);
 }

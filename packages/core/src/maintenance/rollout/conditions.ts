@@ -5,11 +5,9 @@ import type { World } from "../../kernel/world.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
 import { advance, isCovered } from "./decide.ts";
 import { hasDrifted, isCurrent, showRollout } from "./show.ts";
-import { nodeSystems, pins, type RolloutRow } from "./state.ts";
+import { nodeSystems, type RolloutRow } from "./state.ts";
 
 const cost = (world: World, name: string): number => 1 + world.countBy(nodeSystems, "deployment", name) / 10;
-const ofDeployment = { [hostDeployments.name]: (_world: World, name: string) => [name] };
-const ofNode = (world: World, node: string): readonly string[] => [world.get(nodeSystems, node)?.row.deployment ?? []].flat();
 
 /** A rollout that has started and then failed at a node raises `operation-stopped` instead. */
 export const rolloutBlocked: Condition<RolloutRow> = {
@@ -19,9 +17,6 @@ export const rolloutBlocked: Condition<RolloutRow> = {
   forMs: 60_000,
   recheckMs: 10_000,
   cost,
-  // Needs no wake-up for any other table: the check gives a finding or "unknown" for as long as the rollout waits, so `recheckMs` repeats
-  // it.
-  wokenBy: ofDeployment,
   check(row, name, world, now) {
     if (row.state !== "requested" || !isCovered(world, name)) return null;
     const due = advance(world, name, now, "00000000");
@@ -37,9 +32,6 @@ export const systemDrift: Condition<RolloutRow> = {
   severity: "warning",
   forMs: 600_000,
   cost,
-  // Needs no wake-up for `advance()`: `showRollout` asks it why a rollout cannot start, which this check does not use.
-  // Late for `agent`, `artifact`, `machine`, `role-bundle`: they tell which system the deployment names, and which one a node runs.
-  wokenBy: { ...ofDeployment, [nodeSystems.name]: ofNode, [pins.name]: ofNode },
   check(row, name, world, now) {
     const deployment = world.get(hostDeployments, name)?.row;
     if (deployment === undefined || row.state === "rolling" || row.state === "requested") return null;

@@ -11,12 +11,10 @@ import { isFencedOff } from "../../fencing/fence/state.ts";
 import { validateOrder } from "../../fencing/power/decide.ts";
 import { PowerRequested } from "../../fencing/power/events.ts";
 import { isPending, powers } from "../../fencing/power/state.ts";
-import { operators } from "../../identity/operator/state.ts";
 import { unsignedSystem } from "../../identity/signature/planning.ts";
-import { endorsements, signerPolicies, signerPolicyOf } from "../../identity/signature/state.ts";
+import { signerPolicyOf } from "../../identity/signature/state.ts";
 import { signCommand } from "../../identity/signature/trust.ts";
 import { between, listOf, text } from "../../kernel/fields.ts";
-import { auctions } from "../../workloads/auction/state.ts";
 import { Digest } from "../operation/events.ts";
 import { missingAmong, readyInstancesOn } from "../operation/instances.ts";
 import { beginning, done, failed, finished, waiting, type Kind, type Step, type StepContext } from "../operation/kind.ts";
@@ -318,11 +316,6 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
   wayBack: [awaitReturn, reset, awaitReset, resetAgain, drainAgain, revert],
   attemptsMax: 10,
   keptMs: 30 * 86_400_000,
-  // Needs no wake-up for `explainHeldDrain()`: it only words what a drain waits for.
-  // Late for `class`, `entrance`, `generation`, `host-deployment`, `instance`, `machine`, `node-pin`, `node-role`, `node-system`, `pool`,
-  // `reboot`, `role-removal`, `rollout`, `successor`, `tenant`: the exclusions, the conflicts between nodes, and the steps that vacate,
-  // drain and reset a node read them.
-  watches: [signerPolicies.name, endorsements.name, operators.name, auctions.name],
   blocker(world, { systems }, now) {
     if (signerPolicyOf(world) === null) return null;
     for (const digest of systems.filter(needsEndorsement).map(digestToSign)) {

@@ -7,7 +7,7 @@
 import { fingerprintOf } from "../../cluster/agent/ssh-host-key.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { nothing, reject, type Decision } from "../../kernel/command.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { World } from "../../kernel/world.ts";
 import { AcceptHostKey, ReviewHostKey } from "./commands.ts";
 import { HostKeyChanged, HostKeyForgotten, HostKeyTrusted, type HostKeyEvent } from "./events.ts";
@@ -20,13 +20,8 @@ export const hostKeyRules = [
 
 export const hostKeyController: Controller = {
   name: "host-keys",
-  watches: [agents.name, hostKeys.name],
-  reconcile(world, wakeup) {
-    const nodes = wakeup.sweep
-      ? [...world.all(agents), ...world.all(hostKeys)].map(({ id }) => id)
-      : [...changedIds(wakeup, agents.name), ...changedIds(wakeup, hostKeys.name)];
-    return [...new Set(nodes)].filter((node) => review(world, node).length > 0).map((node) => ReviewHostKey.of(node, {}));
-  },
+  reconcile: (world, wakeup) =>
+    reviewEach(world, wakeup, [agents, hostKeys], (node) => (review(world, node).length > 0 ? [ReviewHostKey.of(node, {})] : [])),
 };
 
 function review(world: World, node: string): readonly HostKeyEvent[] {

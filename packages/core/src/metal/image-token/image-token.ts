@@ -41,8 +41,6 @@ export const imageToken = defineNoun({
   routes: [imageTokenRoutes],
   controller: {
     name: "image-tokens",
-    // Needs no wake-up for `generation`: once there is a generation's row, the controller `generation` keeps it current.
-    watches: [imageTokens.name],
     // Members open their port for agents with the first generation.
     reconcile: (world) =>
       world.count(imageTokens) > 0 && currentGeneration(world) === undefined ? [BeginGeneration.of(generationId, {})] : [],

@@ -1,5 +1,5 @@
 /** Ejects the image that a machine was booted from, once the machine is active: it holds a join token. */
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import { machines } from "../machine/state.ts";
 import { RequestBoot } from "../../fencing/power/commands.ts";
 import { validateOrder } from "../../fencing/power/decide.ts";
@@ -8,13 +8,9 @@ import { findPowerTarget } from "./target.ts";
 
 export const virtualMediaController: Controller = {
   name: "virtual-media",
-  // Late for `agent`, `cluster`, `disruption`, `fence`, `fencing`, `generation`, `instance`, `node`, `node-reboot`, `operation-target`,
-  // `placement`, `pool`, `power`, `protection`: they tell whether an image is inserted, and whether a power order is allowed now.
-  watches: [machines.name],
   reconcile: (world, wakeup) => {
     if (world.count(powers) === 0) return [];
-    const ids = wakeup.sweep ? world.by(machines, "phase", "active").map(({ id }) => id) : changedIds(wakeup, machines.name);
-    return ids.flatMap((id) => {
+    return reviewEach(world, wakeup, [machines], (id) => {
       const machine = world.get(machines, id);
       const target = machine?.row.phase === "active" ? findPowerTarget(world, machine) : null;
       if (machine === undefined || target === null) return [];
@@ -22,7 +18,9 @@ export const virtualMediaController: Controller = {
         .flatMap((name) => world.get(powers, name)?.row ?? [])
         .toSorted((a, b) => b.requested.index - a.requested.index);
       const isInserted = newest?.state === "done" && newest.boot?.from === "image" && newest.since < machine.row.since;
-      return isInserted && validateOrder(world, target, "on") === null ? RequestBoot.of(target, { boot: { from: "eject" } }) : [];
+      return isInserted && validateOrder(world, target, "on") === null
+        ? [RequestBoot.of(target, { boot: { from: "eject" } })]
+        : [];
     });
   },
 };

@@ -152,8 +152,6 @@ export const vmMigration: Kind<MigrationSpec> = {
   wayBack: [abort],
   attemptsMax: 1,
   keptMs: 86_400_000,
-  // Late for `vm-snapshot`, `volume-backup`: a snapshot can make the machine immovable.
-  watches: [migrations.name, volumeJobs.name],
   whyPastCancel(world, id) {
     const row = world.get(migrations, id)?.row;
     return row?.phase === "committed" ? `the machine has moved to ${row.target.node} already` : null;

@@ -11,7 +11,6 @@ import { volumeJobs } from "../../storage/job/state.ts";
 import { MoveRequest } from "./commands.ts";
 import { isUndecided, moveRoles, type MovePhase, type MoveRole } from "./protocol.ts";
 import { spareRole, volumeMigrations, type VolumeMigrationRow } from "./state.ts";
-import { volumes } from "../../storage/volume/state.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { windowFault } from "../vm/tenants.ts";
 import {
@@ -153,9 +152,5 @@ export const volumeMigration: Kind<MoveSpec> = {
   commitPoint: switchOver.name,
   wayBack: [abort],
   attemptsMax: 1,
-  // Late for `class`, `generation`, `node-role`, `node-system`, `pool`, `vm-snapshot`, `volume-backup`: `planMove` reads them to tell
-  // whether the migration is still possible.
-  // Late for `deployment`: the releases that an application heads for say which services share its volumes.
-  watches: [volumeMigrations.name, volumes.name, volumeJobs.name],
   whyPastCancel: (world, id) => (world.get(volumeMigrations, id)?.row.commit == null ? null : "the volume has moved already"),
 };

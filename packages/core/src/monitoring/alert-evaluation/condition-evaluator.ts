@@ -1,10 +1,13 @@
 /**
- * Evaluates a rule about a noun's condition. Its subjects are the ids of that noun, and it checks those that have changed. `now` is
- * monotonic, and `clusterNow` is cluster time.
+ * Evaluates a rule about a noun's condition. Its subjects are the ids of that noun, and it checks one again when something has changed
+ * that its last check read. `now` is monotonic, and `clusterNow` is cluster time.
  */
 import type { MemberFaults } from "../alert-rule/member-faults.ts";
 import type { Conditions, Rule } from "../alert-rule/rules.ts";
 import type { Finding } from "../../kernel/condition.ts";
+import { ChangeFeed } from "../../kernel/subscriptions/change-feed.ts";
+import { recordingWorld } from "../../kernel/subscriptions/recording-world.ts";
+import { SubjectReads } from "../../kernel/subscriptions/subject-reads.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { withNames } from "./named-finding.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
@@ -28,18 +31,36 @@ export class ConditionEvaluator extends RuleEvaluator {
   /** The nouns whose ids are this rule's subjects. */
   readonly #nouns: readonly string[];
   readonly #reports: ReadonlyMap<string, MemberFaults>;
+  readonly #feed: ChangeFeed;
+  readonly #reads: SubjectReads;
+  /** The world that checks read. */
+  readonly #recorded: World;
+  /** Whether a change has outdated all subjects since the last pass. */
+  #needsSweep = false;
   readonly #unchecked = new Set<string>();
   /** The subjects whose last check gave "unknown". */
   readonly #undecided = new Set<string>();
   #checkAt = Infinity;
   #recheckAt = Infinity;
 
-  constructor(rule: Rule, world: World, now: number, condition: KnownCondition, reports: ReadonlyMap<string, MemberFaults>) {
+  constructor(
+    rule: Rule,
+    world: World,
+    now: number,
+    condition: KnownCondition,
+    reports: ReadonlyMap<string, MemberFaults>,
+    feed = new ChangeFeed(world),
+  ) {
     super(rule, world, now);
     this.noun = condition.noun;
     this.#condition = condition;
     this.#reports = reports;
     this.#nouns = subjectNouns(condition);
+    this.#feed = feed;
+    const mark = (subject: string): void => void (this.covers(subject) && this.#unchecked.add(subject));
+    const all = (): void => void (this.#needsSweep = true);
+    this.#reads = new SubjectReads(feed, this.#nouns.map(byName), { own: mark, reader: mark, all });
+    this.#recorded = recordingWorld(world, () => this.#reads);
   }
 
   /** When {@link check} has work. */
@@ -47,14 +68,25 @@ export class ConditionEvaluator extends RuleEvaluator {
     return Math.min(this.#checkAt, this.#recheckAt);
   }
 
+  /** For a caller that does not publish the changes to a feed of its own. */
   changed(noun: string, id: string, now: number): void {
-    if (this.#nouns.includes(noun)) this.#queue([id], now);
-    const woken = "check" in this.#condition ? this.#condition.wokenBy?.[noun] : undefined;
-    if (woken !== undefined) this.#queue(woken(this.world, id), now);
+    this.#feed.publish(`${noun}/${id}`);
+    this.#scheduleOutdated(now);
+  }
+
+  /** A member reports other faults of itself. */
+  reportChanged(member: string, now: number): void {
+    this.#queue([member], now);
+  }
+
+  stop(): void {
+    this.#reads.stop();
   }
 
   /** Queues every subject, also those whose rows are gone but which still have an alert or a streak. */
   sweep(now: number): void {
+    this.#needsSweep = false;
+    this.#reads.reset();
     const ids = this.#nouns.flatMap((noun) => Array.from(this.world.all(byName(noun)), ({ id }) => id).toSorted());
     this.#queue([...this.firingSubjects(), ...this.streaks.keys(), ...ids], now);
   }
@@ -68,6 +100,7 @@ export class ConditionEvaluator extends RuleEvaluator {
   }
 
   check(now: number, clusterNow: number): void {
+    this.#scheduleOutdated(now);
     if (now >= this.#recheckAt) {
       this.#recheckAt = Infinity;
       this.#queue([...this.streaks.keys(), ...this.#undecided], -Infinity);
@@ -94,6 +127,11 @@ export class ConditionEvaluator extends RuleEvaluator {
 
   #rowOf(subject: string): unknown {
     return this.#nouns.map((noun) => this.world.get(byName(noun), subject)?.row).find((row) => row !== undefined);
+  }
+
+  #scheduleOutdated(now: number): void {
+    if (this.#needsSweep) this.sweep(now);
+    else this.#queue([], now);
   }
 
   #queue(subjects: readonly string[], now: number): void {
@@ -134,8 +172,9 @@ export class ConditionEvaluator extends RuleEvaluator {
     const row = this.#rowOf(subject);
     if (row === undefined) return null;
     if ("check" in condition) {
-      const found = condition.check(row, subject, this.world, clusterNow);
-      return found === null || found === "unknown" ? found : withNames(this.world, this.noun, subject, found);
+      this.#reads.subject = subject;
+      const found = condition.check(row, subject, this.#recorded, clusterNow);
+      return found === null || found === "unknown" ? found : withNames(this.#recorded, this.noun, subject, found);
     }
     const faults = this.#reports.get(subject);
     if (faults === undefined) return "unknown";

@@ -2,8 +2,8 @@
  * Evaluates all rules (docs/internals/monitoring/alerts.md). Every member runs one, so a new leader knows how long things have been wrong; only the
  * leader's commands are submitted. `now` is monotonic, `clusterNow` is cluster time.
  */
-import { isRecount } from "../../cluster/agent/recount.ts";
-import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import { clusters } from "../../cluster/cluster/state.ts";
 import { JudgeAlerts } from "../alert/commands.ts";
 import { ruleOf, subjectOf } from "../alert/names.ts";
 import { alerts, firingAlerts, silences } from "../alert/state.ts";
@@ -12,6 +12,7 @@ import { alertRuleTable, listRules, type Conditions, type Rule } from "../alert-
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Wakeup } from "../../kernel/controller.ts";
+import { ChangeFeed } from "../../kernel/subscriptions/change-feed.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolOf, pools } from "../../workloads/pool/state.ts";
@@ -19,34 +20,14 @@ import type { SampleRound } from "../telemetry/measures.ts";
 import type { Shares } from "../threshold/events.ts";
 import { scopesOf } from "../threshold/scope.ts";
 import { scopedThresholds, sharesByScope } from "../threshold/state.ts";
-import { ConditionEvaluator, subjectNouns } from "./condition-evaluator.ts";
+import { ConditionEvaluator } from "./condition-evaluator.ts";
 import { SampleEvaluator } from "./sample-evaluator.ts";
-
-/** The nouns whose changes it needs. Settings are not among them: each round reads the thresholds. */
-export function watchedNouns(conditions: Conditions): readonly string[] {
-  const ofConditions = [...conditions.values()].flatMap((one) => [
-    ...subjectNouns(one),
-    ...Object.keys(("check" in one && one.wokenBy) || {}),
-  ]);
-  return [
-    ...new Set([
-      alerts.name,
-      silences.name,
-      alertRuleTable.name,
-      scopedThresholds.name,
-      agents.name,
-      pools.name,
-      ...ofConditions,
-    ]),
-  ];
-}
 
 export class AlertEvaluator {
   readonly #world: World;
   readonly #conditions: Conditions;
   readonly #activeAgents = new Map<string, { readonly scopes: readonly string[]; readonly isReachable: boolean }>();
-  /** The row of each agent that has changed since the last sweep, as it was last noticed. */
-  readonly #noticedAgents = new Map<string, AgentRow>();
+  readonly #feed: ChangeFeed;
   readonly #reports = new Map<string, MemberFaults>();
   #evaluators = new Map<string, ConditionEvaluator | SampleEvaluator>();
   /** The thresholds that are set for a scope, which is a group of nodes or one node. */
@@ -57,15 +38,19 @@ export class AlertEvaluator {
   constructor(world: World, conditions: Conditions) {
     this.#world = world;
     this.#conditions = conditions;
+    this.#feed = new ChangeFeed(world);
+    // Conditions give their subjects' tables by name, which does not tell the feed what is routine there.
+    for (const table of [agents, clusters]) this.#feed.of(table);
   }
 
   /** Takes in the rows that changed. With `sweep`, all rows count as changed. The first call must be a sweep. */
   notice({ changed, sweep }: Pick<Wakeup, "changed" | "sweep">, now: number, clusterNow: number): void {
-    if (sweep) this.#noticedAgents.clear();
-    const things = Array.from(
-      changed,
-      (thing) => [thing.slice(0, thing.indexOf("/")), thing.slice(thing.indexOf("/") + 1)] as const,
-    ).filter(([noun, id]) => noun !== agents.name || this.#noticeAgent(id));
+    if (sweep) this.#feed.reload();
+    const things = new Array<readonly [noun: string, id: string]>();
+    for (const thing of changed) {
+      const slash = thing.indexOf("/");
+      if (this.#feed.publish(thing)?.isRoutine !== true) things.push([thing.slice(0, slash), thing.slice(slash + 1)]);
+    }
     const hasChanged = (table: { readonly name: string }): boolean => sweep || things.some(([noun]) => noun === table.name);
     const idsOf = (table: { readonly name: string }) => things.flatMap(([noun, id]) => (noun === table.name ? id : []));
     if (hasChanged(alertRuleTable)) this.#readRules(now);
@@ -80,7 +65,6 @@ export class AlertEvaluator {
       if (haveSilencesChanged || rulesWithChangedAlerts.has(name)) evaluator.readAlerts(now);
       if (evaluator instanceof SampleEvaluator) continue;
       if (sweep) evaluator.sweep(now);
-      else for (const [noun, id] of things) evaluator.changed(noun, id, now);
       if (rulesWithChangedAlerts.has(name)) evaluator.checkFiring(now);
       evaluator.check(now, clusterNow);
     }
@@ -100,8 +84,8 @@ export class AlertEvaluator {
     this.#reports.clear();
     for (const [name, faults] of reports) this.#reports.set(name, faults);
     for (const evaluator of this.#evaluators.values())
-      for (const name of evaluator instanceof ConditionEvaluator && evaluator.noun === members.name ? names : [])
-        evaluator.changed(members.name, name, now);
+      if (evaluator instanceof ConditionEvaluator && evaluator.noun === members.name)
+        for (const name of names) evaluator.reportChanged(name, now);
     return names.length > 0;
   }
 
@@ -125,17 +109,9 @@ export class AlertEvaluator {
     return Math.min(...times);
   }
 
-  /** False if only its count of instances has changed. Otherwise each start would have all workloads of the node planned on every member. */
-  #noticeAgent(name: string): boolean {
-    const before = this.#noticedAgents.get(name);
-    const row = this.#world.get(agents, name)?.row;
-    if (row === undefined) this.#noticedAgents.delete(name);
-    else this.#noticedAgents.set(name, row);
-    return before === undefined || row === undefined || !isRecount(before, row);
-  }
-
   #readRules(now: number): void {
     const rules = listRules(this.#world, this.#conditions).filter(({ enabled }) => enabled);
+    const before = this.#evaluators;
     this.#evaluators = new Map(
       rules.flatMap((rule) => {
         const known = this.#evaluators.get(rule.name);
@@ -143,6 +119,8 @@ export class AlertEvaluator {
         return evaluator === null ? [] : [[rule.name, evaluator]];
       }),
     );
+    for (const [name, evaluator] of before)
+      if (evaluator instanceof ConditionEvaluator && evaluator !== this.#evaluators.get(name)) evaluator.stop();
     this.#mayHaveOrphans = true;
   }
 
@@ -150,7 +128,7 @@ export class AlertEvaluator {
     if (rule.kind !== "condition") return new SampleEvaluator(rule, this.#world, now, this.#activeAgents);
     const condition = this.#conditions.get(rule.condition ?? "");
     if (condition === undefined) return null;
-    const evaluator = new ConditionEvaluator(rule, this.#world, now, condition, this.#reports);
+    const evaluator = new ConditionEvaluator(rule, this.#world, now, condition, this.#reports, this.#feed);
     evaluator.sweep(now);
     return evaluator;
   }

@@ -1,6 +1,6 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import type { Controller } from "../../kernel/controller.ts";
+import { dueIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { AcknowledgeAlerts, EndSilence, ForgetAlert, JudgeAlerts, SilenceAlerts, type Firing } from "./commands.ts";
@@ -94,6 +94,8 @@ export const silenceRules = [
 
 export const alertExpiry: Controller = {
   name: "alert-expiry",
-  watches: [alerts.name, silences.name],
-  reconcile: (_world, { due }) => due.map(({ noun, id }) => (noun === alerts.name ? ForgetAlert : EndSilence).of(id, {})),
+  reconcile: (_world, wakeup) => [
+    ...dueIds(wakeup, alerts.name).map((id) => ForgetAlert.of(id, {})),
+    ...dueIds(wakeup, silences.name).map((id) => EndSilence.of(id, {})),
+  ],
 };

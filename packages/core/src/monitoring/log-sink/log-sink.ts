@@ -41,7 +41,6 @@ const next = { when: "to see which nodes", command: list };
 
 const byAgents = {
   forMs: 0,
-  wokenBy: { [agents.name]: (world: World) => Array.from(world.all(logSinks), ({ id }) => id) },
   cost: (world: World) => 1 + world.countBy(agents, "has", "log-sink-trouble") + world.countBy(agents, "has", "no-log-sinks"),
 };
 

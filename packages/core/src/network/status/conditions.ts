@@ -17,7 +17,6 @@ const pathBroken: Condition<NetworkNodeRow> = {
   // Longer than a node that has died takes to be lost, which explains its paths.
   forMs: 60_000,
   recheckMs: 10_000,
-  // Needs no wake-up for `agent`, `cluster`: a lost node and the mode only end or soften the alert, which its next recheck finds.
   check: (row, node, world) => {
     const settings = networkSettingsOf(world);
     const [first, ...others] = brokenPathsOf(world, row);
@@ -39,7 +38,6 @@ const unavailable: Condition<NetworkNodeRow> = {
   severity: "warning",
   forMs: 60_000,
   recheckMs: 10_000,
-  // Needs no wake-up for `cluster`, `entrance`: they only end the alert or change its severity, which its next recheck finds.
   check: (row, node, world) => {
     const mode = networkSettingsOf(world)?.mode;
     if (mode === undefined) return null;

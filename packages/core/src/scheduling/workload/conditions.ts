@@ -10,7 +10,7 @@
  */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { isActive, isUnready, placements, workloadOf, type Placement } from "../../workloads/placement/state.ts";
+import { isActive, isUnready, placements, type Placement } from "../../workloads/placement/state.ts";
 import { isSlotStopped, wantsInstances, workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
@@ -31,12 +31,6 @@ const flapping = { restartsMin: 3, withinMs: 250_000 };
 /** A run is overdue only when the next due time is so long ago. */
 const overdueAfterMs = 1_000;
 
-/** The workloads to check again when a placement or an agent has changed. */
-const wokenBy = {
-  placement: (_world: World, id: string) => [workloadOf(id)],
-  agent: (world: World, node: string) => world.by(placements, "node", node).map(({ row }) => row.workload),
-};
-
 /** A check reads all placements of its workload, so it counts as one further check for every five of them. */
 const cost = (world: World, name: string): number => 1 + world.countBy(placements, "workload", name) / 5;
 
@@ -48,9 +42,6 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 300_000,
     recheckMs: 15_000,
     cost,
-    // Needs no wake-up for `showInstance()`: it only words the summary.
-    // Late for `fence`: it tells whether an instance's node is proven off.
-    wokenBy,
     check: checkFailing,
   },
   {
@@ -60,7 +51,6 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 0,
     recheckMs: 15_000,
     cost,
-    wokenBy: { placement: wokenBy.placement },
     check: checkPaused,
   },
   {
@@ -78,9 +68,6 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 120_000,
     recheckMs: 15_000,
     cost,
-    // Late for `summariseWorkload()`: it plans the workload. An auction that finds no node changes the `auction` row, which is watched.
-    // Late for `fence`: it tells whether an instance's node is proven off.
-    wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
     check: checkUnplaced,
   },
   {
@@ -89,7 +76,6 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     severity: "warning",
     forMs: 60_000,
     cost,
-    wokenBy: { placement: wokenBy.placement },
     check: checkSpread,
   },
 ];

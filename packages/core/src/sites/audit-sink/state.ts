@@ -20,7 +20,7 @@ export const auditSinks: Table<SinkRow> = { name: "audit-sink" };
 export const isLagging = ({ behindSince, spec }: SinkRow, now: number): boolean =>
   behindSince !== null && now - behindSince >= spec.maxLagMs;
 
-/** Why a risky operation must wait, or null. It has the form of a kind's `blocker`; the kind watches "audit-sink". */
+/** Why a risky operation must wait, or null. It has the form of a kind's `blocker`. */
 export function auditGate(world: World, now: number): { readonly why: string; readonly command: string } | null {
   const [name] = [...world.all(auditSinks)].flatMap(({ id, row }) => (row.spec.gate && isLagging(row, now) ? id : [])).toSorted();
   return name === undefined ? null : { why: `the audit sink ${name} lags`, command: "aether cluster audit sink list" };

@@ -7,14 +7,11 @@ import { isUnderWay, operations, targets } from "../../maintenance/operation/sta
 import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../migration/volume/state.ts";
 import { migrations } from "../../migration/vm/state.ts";
-import { auditSinks } from "../audit-sink/state.ts";
 import { factsOf } from "../facts/fresh.ts";
 import { isUnknown } from "../facts/protocol.ts";
 import { nodeFacts, resourcesOf } from "../facts/state.ts";
 import { bondFault, replicationFault } from "./protocol.ts";
 import type { FlipSpec } from "./spec.ts";
-
-export const gateNouns = [nodeFacts, auditSinks, volumeJobs, migrations, volumeMigrations].map(({ name }) => name);
 
 /** `isUnknown`: the facts are not fresh. That closes the gate too, but may end by itself. */
 export interface Obstacle {

@@ -16,7 +16,7 @@ import { companionsOf } from "../../maintenance/operation/together.ts";
 import { ProtectionBegun, ProtectionEnded } from "../../maintenance/protection/events.ts";
 import { protections } from "../../maintenance/protection/state.ts";
 import { auditGate } from "../audit-sink/state.ts";
-import { findObstacle, findOtherWork, gateNouns } from "./gates.ts";
+import { findObstacle, findOtherWork } from "./gates.ts";
 import { armWithinMs, bondFlipKind, type FlipOrder } from "./protocol.ts";
 import { FlipSpec } from "./spec.ts";
 
@@ -149,7 +149,6 @@ export const bondFlip: Kind<FlipSpec> = {
   commitPoint: confirm.name,
   wayBack: [revert],
   attemptsMax: 1,
-  watches: [protections.name, ...gateNouns],
   whyPastCancel: (world, id) =>
     world.by(targets, "operation", id).some(({ row }) => hasBegunConfirm(row)) ? "its confirmation is under way" : null,
   onEnd: (world, { id, spec }) => release(world, id, spec),

@@ -1,25 +1,15 @@
 /** The alerts of facts. While facts are unknown, an alert is neither raised nor resolved. */
-import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Facts, Unknown } from "./events.ts";
 import * as faults from "./faults.ts";
 import { factsOf } from "./fresh.ts";
 import { isUnknown } from "./protocol.ts";
-import { nodeFacts, type FactsRow } from "./state.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import type { FactsRow } from "./state.ts";
 
-type Rule = Pick<Condition, "name" | "about" | "severity" | "forMs" | "wokenBy">;
+type Rule = Pick<Condition, "name" | "about" | "severity" | "forMs">;
 
 const next = { when: "to see all facts", command: "aether site status" };
-const withFacts = (world: World, node: string) => (world.get(nodeFacts, node) === undefined ? [] : [node]);
-const wokenBy = {
-  [agents.name]: withFacts,
-  [volumes.name]: (world: World, id: string) => {
-    const row = world.get(volumes, id)?.row;
-    return row?.driver === "drbd" ? withFacts(world, row.node) : [];
-  },
-};
 
 const condition = <T>(
   rule: Rule,
@@ -28,7 +18,6 @@ const condition = <T>(
   needsPerson = false,
 ): Condition<FactsRow> => ({
   ...rule,
-  wokenBy: { ...wokenBy, ...rule.wokenBy },
   check(_row, node, world) {
     const all = pick(factsOf(world, node));
     if (isUnknown(all)) return "unknown";
@@ -72,7 +61,6 @@ export const factsConditions: readonly Condition<FactsRow>[] = [
       about: "a bond has no link, no LACP partner, or a peer in another mode",
       severity: "critical",
       forMs: 30_000,
-      wokenBy: { [nodeFacts.name]: faults.replicationPeers },
     },
     ({ bonds }) => bonds,
     (bond, world, node) => faults.partnerFault(bond) ?? faults.modeFault(world, node, bond),

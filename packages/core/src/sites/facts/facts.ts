@@ -2,7 +2,7 @@
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject } from "../../kernel/command.ts";
-import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -26,12 +26,10 @@ function review(world: World, node: string): readonly DomainEvent[] {
 
 const controller: Controller = {
   name: "node-facts",
-  // Late for `node-facts`: a node's row is compared with its agent's row only when the latter changes.
-  watches: [agents.name],
   reconcile: (world, wakeup) =>
-    (wakeup.sweep ? Array.from(world.all(agents), ({ id }) => id).toSorted() : changedIds(wakeup, agents.name))
-      .filter((node) => review(world, node).length > 0)
-      .map((node) => ReviewNodeFacts.of(node, {})),
+    reviewEach(world, wakeup, [agents, nodeFacts], (node) =>
+      review(world, node).length > 0 ? [ReviewNodeFacts.of(node, {})] : [],
+    ),
 };
 
 /** To an agent that has started since, a split brain looks like a disconnect. It holds until the copies replicate again. */

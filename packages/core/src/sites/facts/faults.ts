@@ -26,7 +26,7 @@ export function portFault(bond: Bond): string | null {
 const copiesMax = 3;
 
 /** The nodes that replicate with this one, as far as the names of their resources tell. */
-export function replicationPeers(world: World, node: string): readonly string[] {
+function replicationPeers(world: World, node: string): readonly string[] {
   const row = world.get(nodeFacts, node)?.row;
   const shared = (row === undefined ? [] : resourcesOf(row)).filter(
     (one) => world.countBy(nodeFacts, "resource", one) <= copiesMax,

@@ -14,7 +14,7 @@ import { volumes } from "../../storage/volume/state.ts";
 
 export const unknownFacts = (unknown: string): Facts => ({ bonds: { unknown }, drbd: { unknown }, tools: { unknown } });
 
-/** For a gate, `unknown` means closed. A kind of operation that reads this watches "node-facts". */
+/** For a gate, `unknown` means closed. */
 export function factsOf(world: World, node: string): Facts {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || agentLifecycle(agent) !== "active") return unknownFacts("it has no agent");

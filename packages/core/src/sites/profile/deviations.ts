@@ -1,9 +1,8 @@
 /** How a site differs from a profile. Nothing here changes the site: a deviation raises an alert, and shows in the fleet view. */
 import { agents } from "../../cluster/agent/state.ts";
 import { mayVote } from "../../cluster/member/quorum.ts";
-import { joinedMembers, members } from "../../cluster/member/state.ts";
+import { joinedMembers } from "../../cluster/member/state.ts";
 import { compareVersions } from "../../cluster/upgrade/versions.ts";
-import { signerPolicies } from "../../identity/signature/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { someOf } from "../../monitoring/alert/names.ts";
@@ -12,11 +11,9 @@ import type { VolumeRow } from "../../storage/volume/row.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { bondsOf } from "../facts/fresh.ts";
 import { isUnknown } from "../facts/protocol.ts";
-import { nodeFacts } from "../facts/state.ts";
 import type { Adoption } from "./events.ts";
 import type { EdgeProfile } from "./file.ts";
 import { checkSigners } from "./signers.ts";
-import { profileId } from "./state.ts";
 
 export interface Deviation {
   readonly key: string;
@@ -126,8 +123,6 @@ function versionDeviations(world: World, { versions: { min, max, uniform = false
   ];
 }
 
-const wake = () => [profileId];
-
 export const profileDeviation: Condition<Adoption> = {
   name: "profile-deviation",
   about: "the site differs from its profile",
@@ -136,7 +131,6 @@ export const profileDeviation: Condition<Adoption> = {
   forMs: 10 * 60_000,
   recheckMs: 60_000,
   cost: (world) => 10 + world.count(agents) + world.count(volumes),
-  wokenBy: Object.fromEntries([agents, members, volumes, nodeFacts, signerPolicies].map(({ name }) => [name, wake])),
   check(row, _id, world, now) {
     const deviations = findAdoptedDeviations(world, row, now);
     if (deviations.length === 0) return null;

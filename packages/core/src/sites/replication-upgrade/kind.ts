@@ -23,7 +23,7 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { auditGate } from "../audit-sink/state.ts";
 import { drbdOfNode, whyNotPeer, whyOverQuota } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";
-import { protections, whyProtected } from "../../maintenance/protection/state.ts";
+import { whyProtected } from "../../maintenance/protection/state.ts";
 
 type Context = StepContext<UpgradeSpec>;
 /** The volume whose turn it is. */
@@ -295,7 +295,4 @@ export const replicationUpgrade: Kind<UpgradeSpec> = {
   steps: [snapshot, add, sync, verify, switchOver],
   wayBack: [detach],
   attemptsMax: 1,
-  // Late for `class`, `generation`, `node-role`, `node-system`, `pool`, `successor`, `tenant`, `volume-backup`: the steps read them for a
-  // node's report, for snapshots and for the tenant's quota.
-  watches: [volumes.name, volumeJobs.name, protections.name, "audit-sink"],
 };

@@ -1,12 +1,9 @@
 import type { Condition } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
-import { ownerships } from "../ownership/state.ts";
 import { driftOf, whyStopped } from "./progress.ts";
-import { findSourceOf, gitSources, type GitSourceRow } from "./state.ts";
+import type { GitSourceRow } from "./state.ts";
 
 const status = (name: string, when = "to see more") => ({ when, command: `aether git status ${name}` });
 const short = ({ id }: { readonly id: string }): string => id.slice(0, 12);
-const allSources = (world: World): readonly string[] => Array.from(world.all(gitSources), ({ id }) => id);
 
 function findFailure({ fetchFault, blocked, applied, statusFault }: GitSourceRow): string | null {
   if (fetchFault !== null) return `cannot fetch: ${fetchFault.text}`;
@@ -31,8 +28,6 @@ export const gitSourceConditions: readonly Condition<GitSourceRow>[] = [
     about: "a commit waits for approval, or a git source has stopped until somebody resumes it",
     severity: "warning",
     forMs: 0,
-    // Late for `cluster`, `tenant`: the source's settings are valid only while its tenant exists, and some only with the local provider.
-    wokenBy: { operator: allSources },
     check(row, name, world, now) {
       const stopped = whyStopped(world, row, now);
       // It has no button: resuming runs new code, which a browser's session may not.
@@ -56,12 +51,6 @@ export const gitSourceConditions: readonly Condition<GitSourceRow>[] = [
     about: "objects differ from their git source, or the source is suspended without an end",
     severity: "warning",
     forMs: 86_400_000,
-    wokenBy: {
-      ownership: (world, id) => {
-        const owner = world.get(ownerships, id)?.row.owner;
-        return owner === undefined ? allSources(world) : [findSourceOf(world, owner)?.id ?? []].flat();
-      },
-    },
     check(row, id, world) {
       const { suspended } = row;
       if (suspended !== null)

@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import type { Controller } from "../../kernel/controller.ts";
+import { dueIds, type Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec, type Noun } from "../../kernel/noun.ts";
@@ -36,8 +36,7 @@ const backup: BackupCodec<GitSourceRow> = {
 
 const controller: Controller = {
   name: "git-suspensions",
-  watches: [gitSources.name],
-  reconcile: (_world, { due }) => due.map(({ id }) => EndGitSuspension.of(id, {})),
+  reconcile: (_world, wakeup) => dueIds(wakeup, gitSources.name).map((id) => EndGitSuspension.of(id, {})),
 };
 
 /** `registry` has the commands that a commit's plan tries. It is a function, because this noun is one of its nouns. */

@@ -1,5 +1,5 @@
 import type { Condition } from "../../kernel/condition.ts";
-import { parentOf, volumeJobs } from "../job/state.ts";
+import { volumeJobs } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
 
@@ -17,7 +17,6 @@ export const volumeBackupFailing: Condition = {
   forMs: 0,
   // A volume has no catalog until a backup has succeeded.
   alsoOf: "volume",
-  wokenBy: { [volumeJobs.name]: (_world, id) => [parentOf(id)] },
   check(_row, id, world) {
     const ended = withoutStandIns(world.by(volumeJobs, "volume", id))
       .filter(({ row }) => row.state === "failed" || row.state === "succeeded")

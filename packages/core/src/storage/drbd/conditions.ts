@@ -1,20 +1,14 @@
 /** What can be wrong with a volume's DRBD copies. */
 import type { Condition, Finding } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
-import { volumes } from "../volume/state.ts";
 import type { VolumeRow } from "../volume/row.ts";
 import { isPrimaryOff } from "./review.ts";
 import { isCurrent, needsResync, peersOf, whyDegraded } from "./state.ts";
-
-const volumesAt = (world: World, node: string) => world.by(volumes, "is", `drbd/on/${node}`).map(({ id }) => id);
 
 export const volumeDegraded: Condition<VolumeRow> = {
   name: "volume-degraded",
   about: "a synchronous copy of a volume is behind, has diverged, or was lost with its node",
   severity: "warning",
   forMs: 60_000,
-  // Late for `generation`: it tells whether a node's report is of this cluster.
-  wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const why = whyDegraded(world, { row });
     if (why === null) return findLoss(id, row);

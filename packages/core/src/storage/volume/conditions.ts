@@ -1,25 +1,15 @@
 /** What can be wrong with volumes. */
-import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
 import { promotionRefusal } from "../failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
 import { volumes } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
-
-const volumesAt = (world: World, node: string): readonly string[] => [
-  ...world.by(volumes, "node", node).map(({ id }) => id),
-  ...(world.get(agents, node)?.row.report?.state.promotions ?? []).map(({ volume }) => volume),
-];
 
 export const volumeWaits: Condition<VolumeRow> = {
   name: "volume-waits",
   about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
   severity: "critical",
   forMs: 10_000,
-  // Late for `class`, `cluster`, `generation`, `node`, `node-role`, `node-system`, `operation-target`, `placement`, `pool`, `workload`:
-  // they tell whether a rival could run the workload, and whether an instance still uses the volume.
-  wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const volume = world.get(volumes, id);
     const rival = volume && findRival(world, volume);

@@ -8,7 +8,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { fullnessOf } from "./fullness.ts";
 import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
-import { workloadsOfVolume, volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
+import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
@@ -30,10 +30,6 @@ export const volumeFull: Condition<VolumeRow> = {
   about: "a process's or container's volume holds 90 % of its size; critical at 98 % of a size that is enforced",
   severity: "warning",
   forMs: 30_000,
-  wokenBy: {
-    agent: (world, node) => world.by(volumes, "kept", node).map(({ id }) => id),
-    workload: (world, name) => volumesOfWorkload(world, name).map(({ id }) => id),
-  },
   check(row, id, world) {
     const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name)?.row ?? []);
     const writer = users.find(({ wanted }) => wanted === "running");

@@ -1,4 +1,5 @@
 /** The noun `artifact`. */
+import { dueIds, reviewEach } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { ExpireArtifact } from "./commands.ts";
 import { artifactRules } from "./decide.ts";
@@ -16,10 +17,11 @@ export const artifact = defineNoun({
   routes: [artifactRoutes],
   controller: {
     name: "artifact-expiry",
-    // Late for `agent`, `app-service`, `cluster`, `deployment`, `machine`, `node-pin`, `node-system`, `profile`, `rollout`, `vm-snapshot`,
-    // `volume`, `workload`: they tell whether an expired artifact is still in use.
-    watches: [artifacts.name],
-    // An expired artifact that is still in use stays due, so a later sweep finds it.
-    reconcile: (world, { due }) => due.flatMap(({ id }) => (isInUse(world, id) ? [] : [ExpireArtifact.of(id, {})])),
+    reconcile(world, wakeup) {
+      const expired = new Set(dueIds(wakeup, artifacts.name));
+      return reviewEach(world, wakeup, [artifacts], (id) =>
+        expired.has(id) && !isInUse(world, id) ? [ExpireArtifact.of(id, {})] : [],
+      );
+    },
   },
 });

@@ -1,4 +1,5 @@
 /** The noun `secret-version`. It is in no backup: a restored cluster takes the first version that it sees. */
+import { dueIds } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { ReconcileSecretVersion } from "./commands.ts";
 import { secretVersionRules } from "./decide.ts";
@@ -12,7 +13,6 @@ export const secretVersion = defineNoun({
   evolve: evolveSecretVersion,
   controller: {
     name: "secret-versions",
-    watches: [secretVersions.name],
-    reconcile: (_world, { due }) => due.map(({ id }) => ReconcileSecretVersion.of(id, {})),
+    reconcile: (_world, wakeup) => dueIds(wakeup, secretVersions.name).map((id) => ReconcileSecretVersion.of(id, {})),
   },
 });

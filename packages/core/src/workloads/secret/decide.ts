@@ -1,7 +1,7 @@
 /** The rules of the cluster's secrets (docs/internals/workloads/secrets.md). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
-import type { Controller } from "../../kernel/controller.ts";
+import { dueIds, type Controller } from "../../kernel/controller.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -91,8 +91,7 @@ const tooManySecrets = (tenant: string | undefined): Rejection =>
 
 export const secretController: Controller = {
   name: "secrets",
-  watches: [secrets.name],
-  reconcile: (_world, { due }) => due.map(({ id }) => ReconcileSecret.of(id, {})),
+  reconcile: (_world, wakeup) => dueIds(wakeup, secrets.name).map((id) => ReconcileSecret.of(id, {})),
 };
 
 const callerRefusal = (world: World, path: string, context: DecideContext): Rejection | null =>

@@ -37,8 +37,6 @@ const longSilenceMs = 2 * lostMs;
 
 export class Liveness implements NodeController {
   readonly name = "agent-contact";
-  // Needs no wake-up for `fence`: the answer to each heartbeat reads it, and no pass does.
-  readonly watches = [agents.name];
   readonly gapMs = 100;
   readonly #ports: LivenessPorts;
   readonly #outage: Outage;

@@ -3,6 +3,7 @@
  * quorum holds the commit, and records the receipt. Otherwise it mirrors the leader's repository. If a leader is deposed, the next one
  * finds the open request in the rows, and any commit that was already written at the repository's head.
  */
+import type { World } from "@aether/core/internal/kernel/world";
 import { FailBackup, RecordBackup, RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
 import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/internal/cluster/backup-job/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
@@ -132,27 +133,27 @@ export class BackupController {
   }
 
   /** Does at most one thing that is due, and asks for the next pass. Never rejects for what a disk or another member does. */
-  async look(wakeIn = this.#wakeIn): Promise<void> {
+  async look(wakeIn = this.#wakeIn, world = this.#options.store.world): Promise<void> {
     this.#wakeIn = wakeIn;
-    if (this.stopped || theCluster(this.#options.store.world) === undefined) return;
+    if (this.stopped || theCluster(world) === undefined) return;
     const { state, term } = this.#options.store.role;
     if (state !== "leader" || this.#leading?.term !== term) await this.#endLeading();
     await (state === "leader" ? this.#lead() : this.#follow());
-    const at = this.#leading === null ? this.#nextFollowAt() : this.#nextLeadAt(this.#leading);
+    const at = this.#leading === null ? this.#nextFollowAt(world) : this.#nextLeadAt(world, this.#leading);
     wakeIn(Math.max(this.busy ? pollsMs[0] : passMs, at - this.#options.now()));
   }
 
-  #nextLeadAt({ settled, writer, schedule }: Leading): number {
-    const { store, now, wallClock } = this.#options;
-    const { open, failed } = backupsOf(store.world);
-    if (restoreUnderWay(store.world, wallClock())) return now() + restoreCheckMs;
+  #nextLeadAt(world: World, { settled, writer, schedule }: Leading): number {
+    const { now, wallClock } = this.#options;
+    const { open, failed } = backupsOf(world);
+    if (restoreUnderWay(world, wallClock())) return now() + restoreCheckMs;
     if (!settled || open !== null) return this.#failed.until;
     if (!this.#isAutomatic()) return Infinity;
     return failed !== null || writer === null ? this.#failed.until : Math.max(this.#failed.until, schedule.nextAt);
   }
 
-  #nextFollowAt(): number {
-    const { open, last } = backupsOf(this.#options.store.world);
+  #nextFollowAt(world: World): number {
+    const { open, last } = backupsOf(world);
     const isCurrent = open === null && (last === null || last.commit === this.#head);
     return isCurrent ? Infinity : Math.max(this.#nextMirror, this.#mirrorFailed.until);
   }

@@ -1,8 +1,9 @@
 /** The two controllers of backups as the runner sees them. They are apart because a push may take hours. */
+import type { World } from "@aether/core/internal/kernel/world";
 import type { NodeController } from "../runner/controller.ts";
 
-/** Does what is due, and tells `wakeIn` when the next pass is needed. */
-export type BackupPass = (wakeIn: (ms: number) => void) => Promise<void>;
+/** Does what is due, and tells `wakeIn` when the next pass is needed. A change of what it reads from `world` brings one too. */
+export type BackupPass = (wakeIn: (ms: number) => void, world?: World) => Promise<void>;
 export type BackupPasses = Readonly<Record<"write" | "push", BackupPass>>;
 
 export interface BackupPort {
@@ -12,14 +13,13 @@ export interface BackupPort {
 }
 
 export function backupControllers(port: BackupPort): readonly NodeController[] {
-  const createController = (pass: keyof BackupPasses, watches: readonly string[]): NodeController => ({
+  const createController = (pass: keyof BackupPasses): NodeController => ({
     name: `backup-${pass}`,
-    watches,
     runsOn: "member",
-    start: ({ wake, wakeIn }) => {
+    start: ({ world, wake, wakeIn }) => {
       const unsubscribe = port.onRestart?.(wake);
-      return { reconcile: () => port.current.passes[pass](wakeIn).then(() => []), stop: () => unsubscribe?.() };
+      return { reconcile: () => port.current.passes[pass](wakeIn, world).then(() => []), stop: () => unsubscribe?.() };
     },
   });
-  return [createController("write", ["backup", "cluster", "restoration"]), createController("push", ["backup"])];
+  return [createController("write"), createController("push")];
 }

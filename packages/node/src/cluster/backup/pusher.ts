@@ -53,14 +53,14 @@ export class Pusher {
   }
 
   /** One pass of the controller. On the leader, it pushes the newest recorded commit if that is not at the remote. */
-  async look(wakeIn?: (ms: number) => void): Promise<void> {
+  async look(wakeIn?: (ms: number) => void, world = this.#options.store.world): Promise<void> {
     const { remote, store, now } = this.#options;
     if (store.role.state !== "leader") {
       this.#done = null;
       this.#failed.done();
       return;
     }
-    const { last, pushed, pushFailed } = backupsOf(store.world);
+    const { last, pushed, pushFailed } = backupsOf(world);
     if (remote === null || last === null || this.#isPollPushing) return;
     const isAtRemote = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
     if (isAtRemote || this.#done === last.commit) return;

@@ -179,9 +179,9 @@ function createPasses(
   const newest = new Map<object, Promise<void>>();
   const createPass =
     (part: BackupController | Pusher): BackupPass =>
-    async (wakeIn) => {
+    async (wakeIn, world) => {
       if (ending.aborted) return;
-      newest.set(part, part.look(wakeIn));
+      newest.set(part, part.look(wakeIn, world));
       await newest.get(part);
     };
   return { passes: { write: createPass(controller), push: createPass(pusher) }, idle: () => Promise.allSettled(newest.values()) };

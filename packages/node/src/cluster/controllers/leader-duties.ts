@@ -7,9 +7,9 @@
 import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/cluster/commands";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { members as memberTable, membersOnDuty } from "@aether/core/internal/cluster/member/state";
-import { upgradeOf, upgrades } from "@aether/core/internal/cluster/upgrade/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
+import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeId } from "@aether/raft/internal/types";
@@ -72,8 +72,6 @@ function membershipController({ node, member, now, heardAgoMs, log }: LeaderDuti
   const silenceOf = (members: readonly NodeId[]) => contact.ages(members, heardAt);
   return {
     name: "membership",
-    // Late for `disruption`: a disrupted member does not count for the quorum that the removal of a voter needs.
-    watches: [clusters.name, memberTable.name],
     gapMs: sampleMs,
     onRole: (role) => contact.onRole(role),
     start: ({ world, submit, wake, wakeIn }) => {
@@ -94,7 +92,6 @@ function featureLevelController(o: LeaderDutiesOptions): NodeController {
   const { cluster, heard, own, settledMs = settledDayMs, log, member } = o;
   return {
     name: "feature-level",
-    watches: [clusters.name, upgrades.name],
     start: ({ world, submit, wakeIn }) => ({
       reconcile: async () => {
         const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
@@ -160,8 +157,6 @@ function checkpointController({
 function clockController(o: LeaderDutiesOptions): NodeController {
   return {
     name: "clocks",
-    // Needs no wake-up for any other table: it runs once in each `gapMs`.
-    watches: [],
     // What it knows of the clocks comes with these rounds.
     gapMs: roundMs,
     start: (context) => {

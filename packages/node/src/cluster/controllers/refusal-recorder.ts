@@ -25,8 +25,6 @@ export interface RefusalControllerParts {
 
 export const refusalController = (p: RefusalControllerParts): NodeController => ({
   name: "refusals",
-  // Needs no wake-up for `cluster`: it only gives the cluster's name, and the controller polls until the row is there.
-  watches: [],
   runsOn: "member",
   gapMs: recordMs,
   start: ({ world, wake, wakeIn }) => ({

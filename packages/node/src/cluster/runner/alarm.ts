@@ -15,6 +15,10 @@ export class Alarm {
     this.#ring = ring;
   }
 
+  get isSet(): boolean {
+    return this.#cancel !== null;
+  }
+
   /** `Infinity` changes nothing. */
   within(ms: number): void {
     const at = this.#clock.now() + ms;

@@ -7,8 +7,8 @@ import type { Answer } from "@aether/store/internal/types";
 
 export interface NodeController {
   readonly name: string;
-  /** Names of nouns; or "log": every applied entry wakes it, and its wake-ups name no things. */
-  readonly watches: readonly string[] | "log";
+  /** "log": every applied entry wakes it, and its wake-ups name no things. Names of nouns: as in core's `Controller`. */
+  readonly watches?: readonly string[] | "log";
   /** Default "leader": started for each leadership. "member": started once on every member, and swept at each change of role. */
   readonly runsOn?: "leader" | "member";
   /** Least time from the start of one pass to the next. Default: none. */
@@ -28,6 +28,7 @@ export interface Reconciler {
 
 /** Valid for one start. Afterwards `submit` refuses, and waking does nothing. */
 export interface ControllerContext {
+  /** A change of what was read here wakes the controller. */
   readonly world: World;
   readonly isActive: () => boolean;
   /** Asks for a pass, because of an observation. */
@@ -36,10 +37,12 @@ export interface ControllerContext {
   readonly wakeIn: (ms: number) => void;
   /** For a controller that needs the answer, and deals with a refusal itself. Only a leader's store accepts it. */
   readonly submit: (command: Command) => Promise<Answer>;
+  /** Tells that the pass begins work whose command comes after the pass, so that a sweep which finds such work is counted too. */
+  readonly noteWork?: (work: string) => void;
 }
 
 export const fromPure = (controller: Controller): NodeController => ({
   name: controller.name,
-  watches: controller.watches,
+  ...(controller.watches && { watches: controller.watches }),
   start: ({ world }) => ({ reconcile: (wakeup, now) => controller.reconcile(world, wakeup, now) }),
 });

@@ -1,9 +1,10 @@
 /**
  * Runs a member's controllers (docs/internals/controllers.md). Most run only while the member leads; those with `runsOn: "member"` run
  * always.
- * A controller is woken when a row of a noun that it watches changes, and on the leader also when such a row's due time comes. A sweep tells
- * it to check all rows, because changes may have been missed.
+ * A controller is woken when something changes that it has read, and on the leader also when a due time comes in a table that it has read.
+ * A sweep tells it to check all rows, because changes may have been missed.
  */
+import { ChangeFeed } from "@aether/core/internal/kernel/subscriptions/change-feed";
 import type { EventStore } from "@aether/store/internal/types";
 import { Alarm } from "./alarm.ts";
 import type { NodeController } from "./controller.ts";
@@ -24,9 +25,8 @@ export class Runner {
   readonly #dueAlarm: Alarm;
   readonly #sweepAlarm: Alarm;
   readonly #stopping = new Set<Promise<void>>();
+  readonly #feed: ChangeFeed;
   #workers: readonly Worker[] = [];
-  /** The workers that watch each noun. */
-  #byNoun = new Map<string, readonly Worker[]>();
   /** The term for which the leader's controllers are started. */
   #term: number | null = null;
   /** Due times up to this cluster time have woken their controllers. */
@@ -36,8 +36,9 @@ export class Runner {
   constructor(controllers: readonly NodeController[], parts: RunnerParts) {
     this.#parts = parts;
     this.#controllers = controllers;
+    this.#feed = new ChangeFeed(parts.store.world);
     this.#dueAlarm = new Alarm(parts.timers, () => this.#wakeDue());
-    this.#sweepAlarm = new Alarm(parts.timers, () => this.#sweep());
+    this.#sweepAlarm = new Alarm(parts.timers, () => this.audit());
     this.#unsubscribe = [
       parts.store.onApplied((changed) => this.#onApplied(changed)),
       parts.store.onRoleChanged(() => this.#onRole()),
@@ -54,6 +55,13 @@ export class Runner {
     this.#endLeadership();
     this.#stop("member");
     await Promise.all(this.#stopping);
+  }
+
+  /** The periodic sweep. It reports the work that it finds, because a wake-up should have found that. */
+  audit(): void {
+    this.#wakeDue();
+    for (const worker of this.#workers) worker.audit();
+    this.#sweepAlarm.within(sweepEveryMs);
   }
 
   #onRole(): void {
@@ -85,20 +93,14 @@ export class Runner {
   #onApplied(changed: ReadonlySet<string> | null): void {
     this.#beginLeadership();
     if (changed === null) return this.#sweep();
-    let watched = false;
-    for (const thing of changed) {
-      const workers = this.#byNoun.get(thing.slice(0, thing.indexOf("/")));
-      if (workers === undefined) continue;
-      watched = true;
-      for (const worker of workers) worker.changed(thing);
-    }
+    for (const thing of changed) this.#feed.publish(thing);
     for (const worker of this.#workers) if (worker.controller.watches === "log") worker.wake();
-    if (watched) this.#wakeDue();
+    this.#wakeDue();
   }
 
   #sweep(): void {
+    this.#feed.reload();
     for (const worker of this.#workers) worker.sweep();
-    this.#sweepAlarm.within(sweepEveryMs);
     this.#wakeDue();
   }
 
@@ -111,9 +113,8 @@ export class Runner {
     const { world } = this.#parts.store;
     const now = this.#parts.clock.now();
     if ((world.nextDue(this.#dueUpTo) ?? Infinity) <= now) {
-      for (const { noun, at } of world.due(now)) {
-        if (at > this.#dueUpTo) for (const worker of this.#byNoun.get(noun) ?? []) worker.wake();
-      }
+      const dueNouns = new Set(world.due(now).flatMap(({ noun, at }) => (at > this.#dueUpTo ? noun : [])));
+      for (const worker of this.#workers) if (worker.nouns.some((noun) => dueNouns.has(noun))) worker.wake();
     }
     this.#dueUpTo = now;
     const next = world.nextDue(now) ?? Infinity;
@@ -121,8 +122,10 @@ export class Runner {
   }
 
   #start(scope: Scope): void {
-    const started = this.#controllers.filter((each) => scopeOf(each) === scope).map((each) => new Worker(each, this.#parts));
-    this.#setWorkers([...this.#workers, ...started]);
+    const started = this.#controllers
+      .filter((each) => scopeOf(each) === scope)
+      .map((each) => new Worker(each, this.#parts, this.#feed));
+    this.#workers = [...this.#workers, ...started];
   }
 
   #stop(scope: Scope): void {
@@ -131,13 +134,7 @@ export class Runner {
       const stopping = worker.stop().finally(() => this.#stopping.delete(stopping));
       this.#stopping.add(stopping);
     }
-    this.#setWorkers(this.#workers.filter(({ controller }) => scopeOf(controller) !== scope));
-  }
-
-  #setWorkers(workers: readonly Worker[]): void {
-    this.#workers = workers;
-    const watched = workers.flatMap(({ nouns }) => nouns);
-    this.#byNoun = new Map(watched.map((noun) => [noun, workers.filter(({ nouns }) => nouns.includes(noun))]));
+    this.#workers = this.#workers.filter(({ controller }) => scopeOf(controller) !== scope);
   }
 }
 

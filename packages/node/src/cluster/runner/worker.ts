@@ -3,14 +3,17 @@
  * of passes that failed. A sweep is a wake-up that tells the controller to check all rows, not only the changed ones.
  */
 import type { Command } from "@aether/core/internal/kernel/command";
+import type { Wakeup } from "@aether/core/internal/kernel/controller";
+import { ChangeFeed, type Change } from "@aether/core/internal/kernel/subscriptions/change-feed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
-import type { EventStore } from "@aether/store/internal/types";
+import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import { Alarm } from "./alarm.ts";
 import { BackOff } from "./back-off.ts";
 import { CommandWindow } from "./command-window.ts";
 import type { NodeController, Reconciler } from "./controller.ts";
+import { ControllerReads } from "./controller-reads.ts";
 
 export interface WorkerParts {
   /** This member's name: the actor of all commands. */
@@ -22,6 +25,8 @@ export interface WorkerParts {
   readonly log: Log;
   /** Told what a controller threw, after it was logged. */
   readonly onError?: (error: unknown) => void;
+  /** Told that a periodic sweep has found work, which a wake-up should have found earlier. */
+  readonly onSweepFoundWork?: (controller: string, work: string) => void;
 }
 
 /** More changed things than this become a sweep. */
@@ -31,6 +36,8 @@ const retryMs = [200, 10_000] as const;
 /** What a controller has not dealt with yet. */
 class Backlog {
   readonly changed = new Set<string>();
+  /** The nouns with a change that is not routine. */
+  readonly nouns = new Set<string>();
   sweep = false;
 
   add(thing: string): void {
@@ -40,19 +47,24 @@ class Backlog {
 
   merge(other: Backlog): void {
     this.sweep ||= other.sweep;
+    for (const noun of other.nouns) this.nouns.add(noun);
     for (const thing of other.changed) this.add(thing);
   }
 }
 
 export class Worker {
   readonly controller: NodeController;
-  readonly nouns: readonly string[];
+  readonly #feed: ChangeFeed;
+  readonly #reads: ControllerReads;
   readonly #parts: WorkerParts;
   readonly #reconciler: Reconciler;
   /** Submits the controller's commands in order, with a limit on how many are in flight. */
   readonly #window: CommandWindow;
-  /** `asked`: the controller's own `wakeIn`. `pass`: a pass that waits for `#notBefore`. `retry`: the repetition of failed passes. */
-  readonly #alarms: Readonly<Record<"asked" | "pass" | "retry", Alarm>>;
+  /**
+   * `asked`: the controller's own `wakeIn`. `pass`: a pass that waits for `#notBefore`. `retry`: the repetition of failed passes. `sweep`: a
+   * sweep that a change has made necessary.
+   */
+  readonly #alarms: Readonly<Record<"asked" | "pass" | "retry" | "sweep", Alarm>>;
   readonly #backOff = new BackOff(...retryMs);
   #backlog = new Backlog();
   /** The backlog of failed passes, kept until the retry. */
@@ -64,10 +76,14 @@ export class Worker {
   /** The earliest time of the next pass, by the controller's `gapMs` or the back-off after an error. */
   #notBefore = -Infinity;
   #active = true;
+  /** The periodic sweep has found the controller idle, its pass has not ended, and nothing else has woken the controller since. */
+  #isAudited = false;
+  #hasReportedAudit = false;
 
-  constructor(controller: NodeController, parts: WorkerParts) {
+  /** `feed`: the one to which the caller publishes all changes. Without it, the caller tells them to {@link changed}. */
+  constructor(controller: NodeController, parts: WorkerParts, feed = new ChangeFeed(parts.store.world)) {
     this.controller = controller;
-    this.nouns = controller.watches === "log" ? [] : controller.watches;
+    this.#feed = feed;
     this.#parts = parts;
     const actor = { name: parts.node, role: "member" } as const;
     this.#window = new CommandWindow((command, done) => parts.store.submit({ command, actor, request: null }, done));
@@ -75,20 +91,46 @@ export class Worker {
       asked: new Alarm(parts.timers, () => this.wake()),
       pass: new Alarm(parts.timers, () => void this.#pass()),
       retry: new Alarm(parts.timers, () => this.#retry()),
+      sweep: new Alarm(parts.timers, () => this.sweep()),
     };
+    const wake = (): void => this.wake();
+    const wakeIn = (ms: number): void => this.#alarms.asked.within(this.#active ? ms : Infinity);
+    this.#reads = new ControllerReads({
+      feed,
+      wake,
+      wakeIn,
+      now: () => parts.timers.now(),
+      onChange: (noun, change) => this.#onChange(noun, change),
+    });
+    if (controller.watches !== "log") for (const noun of controller.watches ?? []) this.#reads.followChanges(noun);
     this.#reconciler = controller.start({
-      world: parts.store.world,
+      world: this.#reads.world,
       isActive: () => this.#active,
-      wake: () => this.wake(),
-      wakeIn: (ms) => this.#alarms.asked.within(this.#active ? ms : Infinity),
-      submit: (command) => this.#window.submit(command),
+      wake,
+      wakeIn,
+      submit: (command) => this.#submit(command),
+      noteWork: (work) => {
+        if (this.#isAudited) this.#reportWork(work);
+      },
     });
     this.sweep();
   }
 
+  /** The nouns that the controller has read. */
+  get nouns(): readonly string[] {
+    return this.#reads.nouns;
+  }
+
   changed(thing: string): void {
-    this.#backlog.add(thing);
-    this.wake();
+    this.#feed.publish(thing);
+  }
+
+  /** A sweep that should find no work. If the controller has work pending, it is an ordinary sweep. */
+  audit(): void {
+    const hasWork = this.#busy || this.#failed !== null || this.#alarms.sweep.isSet || this.#reads.hasWaitingSubjects;
+    this.sweep();
+    this.#isAudited = !hasWork;
+    this.#hasReportedAudit = false;
   }
 
   sweep(): void {
@@ -98,6 +140,7 @@ export class Worker {
 
   wake(): void {
     this.#woken = true;
+    this.#isAudited = false;
     if (this.#busy || !this.#active) return;
     this.#busy = true;
     const waitMs = this.#notBefore - this.#parts.timers.now();
@@ -109,6 +152,7 @@ export class Worker {
   async stop(): Promise<void> {
     this.#active = false;
     this.#window.close();
+    this.#reads.stop();
     for (const alarm of Object.values(this.#alarms)) alarm.clear();
     try {
       await this.#reconciler.stop?.();
@@ -117,17 +161,25 @@ export class Worker {
     }
   }
 
+  #onChange(noun: string, { thing, isRoutine }: Change): void {
+    if (this.#isNamedInWakeups(noun)) this.#backlog.add(thing);
+    if (!isRoutine) this.#backlog.nouns.add(noun);
+    this.wake();
+  }
+
   async #pass(): Promise<void> {
     if (!this.#active) return;
-    const { store, timers, clock } = this.#parts;
+    const { timers, clock } = this.#parts;
     const backlog = this.#backlog;
     this.#backlog = new Backlog();
     this.#woken = false;
     this.#notBefore = timers.now() + (this.controller.gapMs ?? 0);
+    this.#reads.beginPass(backlog.sweep);
+    if (backlog.sweep) this.#alarms.sweep.clear();
     try {
       const now = clock.now();
-      const due = this.nouns.length === 0 ? [] : store.world.due(now).filter(({ noun }) => this.nouns.includes(noun));
-      const commands = await this.#reconciler.reconcile({ changed: backlog.changed, due, sweep: backlog.sweep }, now);
+      const commands = await this.#reconciler.reconcile(this.#wakeupFor(backlog, now), now);
+      if (!backlog.sweep && this.#active) this.#alarms.sweep.within(this.#reads.sweepInMs(backlog.nouns));
       if (commands.length > 0 && !(await this.#submitAll(commands))) this.#keepForRetry(backlog);
       else if (this.#failed === null) this.#backOff.done();
     } catch (error) {
@@ -137,12 +189,41 @@ export class Worker {
       this.#notBefore = Math.max(this.#notBefore, this.#backOff.until);
     }
     this.#busy = false;
+    this.#isAudited = false;
     if (this.#woken) this.wake();
+  }
+
+  #wakeupFor({ changed, sweep }: Backlog, now: number): Wakeup {
+    const due = this.#parts.store.world.due(now).filter(({ noun }) => this.#isNamedInWakeups(noun));
+    return { changed, sweep, due, subscriptions: this.#reads };
+  }
+
+  #isNamedInWakeups(noun: string): boolean {
+    const { watches } = this.controller;
+    return watches !== "log" && (watches?.includes(noun) ?? true);
+  }
+
+  #submit(command: Command): Promise<Answer> {
+    const answer = this.#window.submit(command);
+    if (this.#isAudited) void this.#reportIfChanged(command, answer);
+    return answer;
+  }
+
+  async #reportIfChanged(command: Command, pending: Promise<Answer>): Promise<void> {
+    const answer = await pending;
+    if (answer.ok && answer.changed) this.#reportWork(`${command.type} ${command.id}`);
+  }
+
+  #reportWork(work: string): void {
+    if (this.#hasReportedAudit) return;
+    this.#hasReportedAudit = true;
+    this.#parts.log.warn("sweep-found-work", { controller: this.controller.name, work });
+    this.#parts.onSweepFoundWork?.(this.controller.name, work);
   }
 
   /** Whether all were accepted. Logs one line however many were not. */
   async #submitAll(commands: readonly Command[]): Promise<boolean> {
-    const answers = await Promise.all(commands.map((command) => this.#window.submit(command)));
+    const answers = await Promise.all(commands.map((command) => this.#submit(command)));
     const refused = answers.flatMap((answer, at) => (answer.ok ? [] : [{ ...answer.rejection, command: commands[at] }]));
     if (refused[0] === undefined) return true;
     const { command, reason, message } = refused[0];
@@ -153,6 +234,7 @@ export class Worker {
 
   #keepForRetry(backlog: Backlog): void {
     if (!this.#active) return;
+    this.#reads.keepForRetry();
     if (this.#failed !== null) return this.#failed.merge(backlog);
     const now = this.#parts.timers.now();
     this.#failed = backlog;
@@ -163,6 +245,7 @@ export class Worker {
   #retry(): void {
     if (this.#failed !== null) this.#backlog.merge(this.#failed);
     this.#failed = null;
+    this.#reads.retry();
     this.wake();
   }
 

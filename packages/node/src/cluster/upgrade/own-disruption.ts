@@ -1,7 +1,7 @@
 /** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/maintenance/disruptions.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/internal/cluster/disruption/commands";
-import { budgetId, disruptionOf, disruptions, hasBudget } from "@aether/core/internal/cluster/disruption/state";
+import { budgetId, disruptionOf, hasBudget } from "@aether/core/internal/cluster/disruption/state";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { Gateway } from "../gateway/gateway.ts";
@@ -47,7 +47,6 @@ export async function endOwnDisruption(d: { readonly gateway: Gateway; readonly 
 
 export const returnController = (d: { readonly gateway: Gateway; readonly node: string }): NodeController => ({
   name: "own-disruption",
-  watches: [disruptions.name],
   runsOn: "member",
   start: ({ world, wakeIn }) => ({
     async reconcile() {

@@ -15,7 +15,6 @@ import { hostCharsMax } from "@aether/core/internal/delivery/certificate/decide"
 import {
   acmeAccountPath,
   acmeServers,
-  acmeZones,
   certificates,
   type CertificateRow,
 } from "@aether/core/internal/delivery/certificate/state";
@@ -23,7 +22,7 @@ import { isPostdated, renewalAt } from "@aether/core/internal/delivery/certifica
 import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
 import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { normalPem } from "../../agent/delivery/ingress/pem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
@@ -65,9 +64,6 @@ interface Advice {
 
 export const certificateIssuer = (p: CertificatePorts): NodeController => ({
   name: "issue-certificates",
-  // Needs no wake-up for `shownEntrances()`: an order polls that while it waits for the entrances to take its challenge.
-  // Needs no wake-up for `tenant`: its grants are read when an attempt is due.
-  watches: [certificates.name, acmeServers.name, acmeZones.name, secrets.name],
   start: (context) => new Issuer(p, context),
 });
 

@@ -2,7 +2,7 @@
  * The leader reads each certificate that a user supplies, and records its dates and whether it names its host. Lists and alerts can so
  * speak of it without its key.
  */
-import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordInspection } from "@aether/core/internal/delivery/certificate/commands";
 import { certificates, inspectionOf, secretRevisionOf } from "@aether/core/internal/delivery/certificate/state";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -19,7 +19,6 @@ const retryMs = 300_000;
 
 export const certificateInspector = (ports: InspectorPorts): NodeController => ({
   name: "inspect-certificates",
-  watches: [certificates.name, clusters.name],
   start: (context) => new Inspector(ports, context),
 });
 

@@ -24,8 +24,6 @@ export const canaryAnalysisController = (ports: {
   readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
 }): NodeController => ({
   name: "verdicts",
-  // Needs no wake-up for any other table: it reads at an interval while a deployment is measured.
-  watches: [deployments.name],
   start({ world, wakeIn, wake }) {
     let watches = new Map<string, Watch>();
 

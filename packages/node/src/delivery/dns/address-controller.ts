@@ -18,9 +18,6 @@ const recheckMs = 500;
 
 export const addressController: NodeController = {
   name: "service-addresses",
-  // Needs no wake-up for `service-address`: this controller writes it, and polls until a row is as wanted.
-  // Late for `agent`, `fence`: they tell whether an instance's node is lost or off, and so whether the instance counts as ready.
-  watches: [workloads, services, deployments, placements, clusters].map(({ name }) => name),
   gapMs: 20,
   start({ world, wakeIn }) {
     /** A name stays here until its row is what it should be, so a command that is lost is made again. */

@@ -5,7 +5,7 @@
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
-import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -39,9 +39,6 @@ const defaultPassMax = 5_000;
 
 export const endpointController = (ports: EndpointPorts, passMax = defaultPassMax): NodeController => ({
   name: "endpoints",
-  // Late for `volume`, `workload`: they give the template with an instance's ports, and its service's alias.
-  // Needs no wake-up for `network-node`: each round reads the peers of the silent nodes.
-  watches: [placements, agents, endpoints, clusters, services, deployments, networkAddresses].map(({ name }) => name),
   gapMs: pauseMs.min,
   start(context) {
     const term = new EndpointReconciler(ports, context, passMax);
@@ -85,7 +82,8 @@ class EndpointReconciler {
     const hasOtherMode = mode !== this.#networkMode;
     this.#networkMode = mode;
     if (wakeup.sweep || !this.#hasSwept || hasOtherMode) this.#sweep();
-    else this.#follow(wakeup);
+    // Also in a sweep, which takes several passes and sees no sign of life.
+    this.#follow(wakeup);
     this.#readSome();
     if (!this.#reachability.isIdle) {
       if (now >= this.#nextRoundAt) {
@@ -117,6 +115,8 @@ class EndpointReconciler {
       const placement = this.#context.world.get(networkAddresses, address)?.row.placement;
       if (placement !== undefined) this.#readPlacement(placement, false);
     }
+    for (const name of changedIds(wakeup, workloads.name))
+      for (const { id } of this.#context.world.by(placements, "workload", name)) this.#unread.add(id);
     // An application's service may have given its name to another release.
     for (const name of new Set([...changedIds(wakeup, services.name), ...changedIds(wakeup, deployments.name).map(serviceOf)]))
       for (const release of this.#context.world.by(workloads, "service", name))

@@ -2,6 +2,7 @@
  * The leader's controller of feeds, which copy the cluster's endpoints to an outside DNS zone or to Consul. A feed marks its records in
  * that target, so a new leader finds them there.
  */
+import { changedIds } from "@aether/core/internal/kernel/controller";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { RecordFeed } from "@aether/core/internal/delivery/discovery/commands";
@@ -37,9 +38,6 @@ interface Progress {
 
 export const feedController = (ports: FeedPorts): NodeController => ({
   name: "feeds",
-  // Needs no wake-up for `cluster`: it only gives the cluster's name, which never changes.
-  // Late for `agent`: it gives the address of a node that publishes an instance with an interface.
-  watches: [feeds.name, endpoints.name],
   gapMs: 250,
   start(context) {
     const abort = new AbortController();
@@ -47,8 +45,8 @@ export const feedController = (ports: FeedPorts): NodeController => ({
     const known = new Map<string, Progress>();
     const { world, wake, wakeIn } = context;
     return {
-      reconcile({ changed, sweep }) {
-        const hasChanges = sweep || [...changed].some((thing) => thing.startsWith(`${endpoints.name}/`));
+      reconcile(wakeup) {
+        const hasChanges = wakeup.sweep || (known.size > 0 && changedIds(wakeup, endpoints.name).length > 0);
         for (const [name, { order }] of known) if (world.get(feeds, name)?.row.order !== order) known.delete(name);
         for (const { id, row } of world.all(feeds)) {
           const progress = known.get(id) ?? { order: row.order, sink: undefined, openAt: 0, failures: 0, isBehind: true };

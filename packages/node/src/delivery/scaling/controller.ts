@@ -45,8 +45,6 @@ export function scalingController(ports: ScalingPorts): ScalingController {
   let current: ReadonlyMap<string, Watch> | undefined;
   return {
     name: "scaling",
-    // Needs no wake-up for any other table: it runs once a second while a service scales.
-    watches: [services.name],
     gapMs: 1_000,
     live(service) {
       const watch = current?.get(historyKey(service));

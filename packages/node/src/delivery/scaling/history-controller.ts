@@ -1,7 +1,6 @@
 /** Copies the services' load histories from the leader to every member's disk, so that forecasts outlast a change of leader and a restart. */
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { services } from "@aether/core/internal/delivery/application/state";
 import { minuteMs } from "@aether/core/internal/delivery/scaling/history";
 import { Histories, historiesPerRequest } from "@aether/core/internal/delivery/scaling/routes";
 import type { NodeController } from "../../cluster/runner/controller.ts";
@@ -20,7 +19,6 @@ export const historyController = (
   onFault: (error: Error) => void,
 ): NodeController => ({
   name: "scaling-history",
-  watches: [services.name],
   runsOn: "member",
   gapMs: 1_000,
   start({ world, wakeIn }) {

@@ -18,7 +18,6 @@ interface Checked {
 
 export const chassisController = (ports: CheckPorts & { readonly timers: Pick<Clock, "now"> }): NodeController => ({
   name: "chassis",
-  watches: [chassisTable.name],
   start({ world, submit, wake, wakeIn }) {
     const abort = new AbortController();
     const running = new Map<string, Promise<void>>();

@@ -18,9 +18,6 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { members } from "@aether/core/internal/cluster/member/state";
-import { placements } from "@aether/core/internal/workloads/placement/state";
-import { pools } from "@aether/core/internal/workloads/pool/state";
-import { powers } from "@aether/core/internal/fencing/power/state";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import { FenceLevelRun, type FencePorts } from "./level-run.ts";
 
@@ -35,9 +32,6 @@ const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
-  // Late for `cluster`, `disruption`, `generation`, `machine`, `node-reboot`, `operation-target`, `volume`, `workload`: the guards and
-  // levels of a fence read them. Any wake-up reviews all open fences.
-  watches: [fences, fencings, agents, members, cloudInstances, placements, pools, powers, protections].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),
 });

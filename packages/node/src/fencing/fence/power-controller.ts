@@ -1,8 +1,7 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
-import { agents } from "@aether/core/internal/cluster/agent/state";
+import { dueIds } from "@aether/core/internal/kernel/controller";
 import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { deviceName } from "@aether/core/internal/fencing/levels/state";
-import { members } from "@aether/core/internal/cluster/member/state";
 import {
   FailPower,
   ForgetPower,
@@ -34,14 +33,11 @@ const handOversMax = 5;
 
 export const powerController = (ports: PowerPorts): NodeController => ({
   name: "power",
-  // Late for `chassis`, `cluster`, `fencing`, `instance`, `machine`, `placement`: they name a node's switches, which a request reads when
-  // it is carried out, and when its trial is evaluated.
-  watches: [powers.name, agents.name, members.name],
   gapMs: 100,
   start: (context) => {
     const running = new Map<string, PowerRun>();
     return {
-      reconcile: ({ due }, now) => {
+      reconcile: (wakeup, now) => {
         for (const { id, row } of context.world.by(powers, "is", "pending")) {
           if (running.has(id) || running.size >= devicesMax) continue;
           const run = new PowerRun({ ...ports, ...context }, id, row);
@@ -62,11 +58,7 @@ export const powerController = (ports: PowerPorts): NodeController => ({
         const verified = context.world
           .by(powers, "has", "trial")
           .flatMap(({ id, row }) => (passTrial(context.world, id, row, now) === null ? [] : VerifyFenceDevice.of(id, {})));
-        return [
-          ...verified,
-          ...settled,
-          ...due.filter(({ noun }) => noun === powers.name).map(({ id }) => ForgetPower.of(id, {})),
-        ];
+        return [...verified, ...settled, ...dueIds(wakeup, powers.name).map((id) => ForgetPower.of(id, {}))];
       },
       stop: async () => void (await Promise.all(Array.from(running.values(), (run) => run.stop()))),
     };

@@ -6,17 +6,10 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { RecordUuidMatch } from "@aether/core/internal/fencing/levels/commands";
 import type { UuidMatch } from "@aether/core/internal/fencing/levels/events";
 import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import {
-  deviceName,
-  fencings,
-  isComparedByUuid,
-  keyOf,
-  nodeOfMachine,
-  verifiesDevices,
-} from "@aether/core/internal/fencing/levels/state";
+import { deviceName, isComparedByUuid, keyOf, verifiesDevices } from "@aether/core/internal/fencing/levels/state";
 import { powerFenceLevels } from "@aether/core/internal/fencing/power/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import type { FenceDevice } from "../devices/fence-device.ts";
@@ -31,9 +24,6 @@ const retryMs = 600_000;
 
 export const uuidController = (ports: Ports): NodeController => ({
   name: "fence-uuids",
-  // Late for `chassis`, `cluster`, `instance`, `machine`, `node`, `placement`: they name a node's switches, and tell whether the cluster
-  // verifies devices yet.
-  watches: [fencings.name, agents.name],
   gapMs: 100,
   start: (context) => new UuidChecks(context, ports),
 });
@@ -56,7 +46,8 @@ class UuidChecks implements Reconciler {
   }
 
   reconcile(wakeup: Wakeup): readonly Command[] {
-    for (const node of concernedNodes(this.#context.world, wakeup)) this.#notice(node);
+    const { outdated, review } = subjectsOf(this.#context.world, wakeup, [agents]);
+    for (const node of outdated) review(node, () => this.#notice(node));
     // The newest comes first. A new leader has all nodes to check, and a BMC that has just been declared must not wait for them.
     for (const node of [...this.#unchecked].toReversed()) this.#startIfFree(node);
     const now = this.#ports.timers.now();
@@ -121,11 +112,6 @@ class UuidChecks implements Reconciler {
       await device?.close();
     }
   }
-}
-
-function concernedNodes(world: World, wakeup: Wakeup): readonly string[] {
-  const declaring = wakeup.sweep ? Array.from(world.all(fencings), ({ id }) => id) : changedIds(wakeup, fencings.name);
-  return [...declaring.map((id) => nodeOfMachine(world, id) ?? id), ...changedIds(wakeup, agents.name)];
 }
 
 /** None while the node is silent: a fence may need its BMC then, and a BMC allows few sessions. */

@@ -152,7 +152,7 @@ describe("a member that leads in a cloud", () => {
     store.announce(["instance/a7", "cluster/home"]);
     await timers.advance(3_000);
     expect(call.mock.calls.map(([{ node }]) => node)).toEqual(["a7", "a7"]);
-    expect(new Set(get.mock.calls.map(([, id]) => id))).toEqual(new Set(["a7"]));
+    expect(new Set(get.mock.calls.map(([, id]) => id))).toEqual(new Set(["a7", "home"]));
     expect(all.mock.calls.map(([table]) => tableName(table))).not.toContain("instance");
     await runner.stop();
   });

@@ -1,21 +1,17 @@
 /** The controller of a cluster's cloud machines: connects to the cloud when this member leads, and again when the settings change. */
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { cloudCertificates } from "@aether/core/internal/delivery/cloud-certificate/state";
-import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import {
   RaiseInstanceCondition,
   ResolveInstanceCondition,
 } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
 import { managesCloudInstances } from "@aether/core/internal/maintenance/provisioning/plan";
-import { conditionsOf, cloudInstanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Wakeup } from "@aether/core/internal/kernel/controller";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
-import { ProvisioningExecutor, plannedNouns, type Cloud, type ExecutorParts } from "./executor.ts";
-import { routings } from "@aether/core/internal/delivery/routing/state";
-import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { ProvisioningExecutor, type Cloud, type ExecutorParts } from "./executor.ts";
 
 export interface CloudRequest extends Pick<ExecutorParts, "world" | "submit" | "now"> {
   /** The configuration in the cluster's row. */
@@ -51,17 +47,6 @@ const reconnectMs = 60_000;
 
 export const cloudInstanceController = (p: CloudInstanceControllerParts): NodeController => ({
   name: "instances",
-  // Late for `disruption`, `generation`, `node-reboot`, `operation-target`, `placement`, `pool`, `power`, `protection`, `volume`: they can
-  // hold back the replacement of a lost machine.
-  watches: [
-    clusters.name,
-    cloudInstanceConditions.name,
-    entrances.name,
-    routings.name,
-    workloads.name,
-    cloudCertificates.name,
-    ...plannedNouns,
-  ],
   // Also the least time between two calls about one node.
   gapMs: 500,
   start: (context) => new CloudInstanceReconciler(p, context),

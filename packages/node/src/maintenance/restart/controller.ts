@@ -20,8 +20,6 @@ const againMs = 500;
 /** `wantsRestart`: consensus runs with another timing than the configuration that this member has applied. */
 export const restartController = (d: UpgradeParts, wantsRestart: () => boolean): NodeController => ({
   name: "restart",
-  // Needs no wake-up for any other table: it polls while it has an order, and an order begins with a change of its target.
-  watches: [targets.name],
   runsOn: "member",
   start({ world, wakeIn }) {
     const actor = { name: d.node, role: "member" } as const;

@@ -1,9 +1,9 @@
 /** Runs the evaluator of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
 import { levelSupports } from "@aether/core/internal/kernel/features";
-import { AlertEvaluator, watchedNouns } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
+import { AlertEvaluator } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
 import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
 import { collectConditions } from "@aether/core/internal/monitoring/alert-rule/rules";
-import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Clock } from "@aether/raft/internal/types";
@@ -22,9 +22,6 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
   const shared = { isLeading: false, wake: (): void => undefined };
   const evaluating: NodeController = {
     name: "alerts",
-    // Needs no wake-up for `setting`: each round of telemetry reads the thresholds.
-    // Needs no wake-up for `app-service`, `volume`, `workload`: they only choose the spelling of the names in an alert's hint.
-    watches: [...new Set([clusters.name, ...watchedNouns(conditions)])],
     runsOn: "member",
     gapMs: 500,
     start({ world, wake, wakeIn }) {
@@ -54,7 +51,6 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
   // The runner starts this when the leader's rows hold all that earlier leaders committed.
   const leading: NodeController = {
     name: "alerts-leadership",
-    watches: [],
     start() {
       shared.isLeading = true;
       shared.wake();

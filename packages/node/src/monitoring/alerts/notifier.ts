@@ -7,8 +7,6 @@ import { Courier, type CourierPorts } from "./courier.ts";
 
 export const notifierController = (ports: CourierPorts): NodeController => ({
   name: "receivers",
-  // Needs no wake-up for `cluster`: it only names the cluster in a message.
-  watches: [receivers.name, alerts.name],
   gapMs: 100,
   start(context) {
     const couriers = new Map<string, Courier>();

@@ -1,14 +1,14 @@
 /** All metrics of a running member, and their export by OTLP while the log names a collector. */
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
-import { collectorOf, metricsExports } from "@aether/core/internal/monitoring/metrics-export/state";
+import { collectorOf } from "@aether/core/internal/monitoring/metrics-export/state";
 import type { Log } from "../../base/process/log.ts";
 import { version } from "../../base/process/version.ts";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { MemberSecrets } from "../../workloads/secrets/service.ts";
 import type { TrafficHistory } from "../telemetry/traffic-history.ts";
 import { BiddingMetrics } from "./bidding.ts";
-import { gauge } from "./kinds.ts";
+import { counter, gauge } from "./kinds.ts";
 import { otlpRequest } from "./otlp-json.ts";
 import { postOtlp } from "./otlp-post.ts";
 import type { Selection } from "./service-metrics.ts";
@@ -27,6 +27,7 @@ const exportMs = 10_000;
 
 export class MetricsService {
   readonly bidding = new BiddingMetrics();
+  sweepsWithWork = 0;
   readonly #parts: MetricsParts;
   /** Why the last export failed; null when it did not; undefined while no collector is set or nothing was exported yet. */
   #fault: string | null | undefined;
@@ -41,6 +42,11 @@ export class MetricsService {
     return [
       ...this.#parts.read(),
       ...this.bidding.metrics(),
+      counter(
+        "aether_sweeps_with_work_total",
+        "Periodic sweeps of a controller that found overlooked work.",
+        this.sweepsWithWork,
+      ),
       gauge("aether_otlp_failing", "1 while this member's metrics do not reach the collector.", failing),
     ];
   }
@@ -59,7 +65,6 @@ export class MetricsService {
   readonly controller: NodeController = {
     name: "otlp",
     runsOn: "member",
-    watches: [metricsExports.name],
     start: ({ world, wakeIn }) => {
       const stopped = new AbortController();
       return {

@@ -12,7 +12,6 @@ const everyMs = 5_000;
 
 export const heartbeatController = (heartbeats: Heartbeats, forget: (site: string) => void): NodeController => ({
   name: "site-heartbeats",
-  watches: [sites.name],
   runsOn: "member",
   gapMs: everyMs,
   start: ({ world, wake }) => ({
@@ -28,8 +27,6 @@ export const heartbeatController = (heartbeats: Heartbeats, forget: (site: strin
 
 export const silenceController = (heartbeats: Pick<Heartbeats, "of" | "fetch">): NodeController => ({
   name: "site-silence",
-  // Needs no wake-up for `site`: it is read when a site's time is over, which the controller polls for.
-  watches: [siteReports.name],
   gapMs: everyMs,
   start({ world, wake }) {
     /** The sites that report over the network, each with the time before which it cannot be silent. Only those that are due are read. */

@@ -1,29 +1,22 @@
 /** The leader's controller of jobs on volumes: it takes their steps, keeps their schedules, and asks for bids where a job needs a node. */
-import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { fences } from "@aether/core/internal/fencing/fence/state";
-import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { migrations } from "@aether/core/internal/migration/vm/state";
-import { placements } from "@aether/core/internal/workloads/placement/state";
-import { siteProfiles } from "@aether/core/internal/sites/profile/state";
 import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { dropEveryMs, hasFullDisk, lowPoolsOf } from "@aether/core/internal/storage/backup/low-pools";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
 import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage/job/commands";
-import { parentOf, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { specOfVolume } from "@aether/core/internal/storage/volume/replicas";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
-import { volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
 
 const bidMs = 2_000;
 const retryMs = 5_000;
@@ -31,24 +24,6 @@ const askingMax = 8;
 
 export const volumeJobController = (ports: AuctionPorts): NodeController => ({
   name: "volume-jobs",
-  // Late for `class`, `cluster`, `node`, `node-role`, `node-system`, `operation-target`, `pool`, `successor`, `tenant`, `vm-snapshot`,
-  // `volume-migration`: they can hold a job back, as an open migration or a quota does, or shape its bid and its end.
-  // Late for `artifact`, `secret`, `secret-store`, `vm-network`: they shape what a bidder must have, and bids are asked for again.
-  // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
-  // Needs no wake-up for `roster`: a restore only rewrites it, in the entry that orders the swaps.
-  watches: [
-    volumeJobs,
-    catalogs,
-    volumes,
-    workloads,
-    placements,
-    agents,
-    fences,
-    generations,
-    migrations,
-    siteProfiles,
-    protections,
-  ].map(({ name }) => name),
   start: (context) => new VolumeJobs(context, ports),
 });
 
@@ -76,13 +51,12 @@ class VolumeJobs implements Reconciler {
     const world = this.#world;
     // After a recovery, no work is placed until the new generation is settled.
     if (!isSettled(world)) return [];
-    const commands: Command[] = [];
-    for (const volume of new Set([...this.#concerned(wakeup), ...this.#inLowPools(wakeup)])) {
-      // A dry run of the rule: the command is submitted only if it would record something.
-      if (reviewVolume(world, volume, now, "").length > 0) commands.push(ReviewVolumeJobs.of(volume, {}));
-      for (const { id, row } of world.by(volumeJobs, "volume", volume))
-        if (row.state === "queued" && !this.#askAt.has(id)) this.#askAt.set(id, 0);
-    }
+    const { outdated, review } = subjectsOf(world, wakeup, [volumes, catalogs, volumeJobs]);
+    // A job is reviewed with its volume, which may have no row yet.
+    const concerned = outdated.map((id) => world.get(volumeJobs, id)?.row.volume ?? id);
+    const commands = [...new Set([...concerned, ...this.#inLowPools(wakeup)])].flatMap((volume) =>
+      review(volume, () => this.#review(volume, now)),
+    );
     let asking = [...this.#askAt.values()].filter((at) => at === Infinity).length;
     for (const [id, at] of this.#askAt) {
       if (at === Infinity) continue;
@@ -99,43 +73,22 @@ class VolumeJobs implements Reconciler {
 
   #inLowPools(wakeup: Wakeup): readonly string[] {
     const world = this.#world;
-    for (const node of wakeup.sweep ? Array.from(world.all(agents), ({ id }) => id) : changedIds(wakeup, agents.name))
-      if (lowPoolsOf(world, node).length > 0 || hasFullDisk(world, node)) this.#lowNodes.add(node);
+    const { outdated, review } = subjectsOf(world, wakeup, [agents]);
+    for (const node of outdated)
+      if (review(node, () => lowPoolsOf(world, node).length > 0 || hasFullDisk(world, node))) this.#lowNodes.add(node);
       else this.#lowNodes.delete(node);
     if (this.#lowNodes.size > 0) this.#context.wakeIn(dropEveryMs / 4);
     return [...this.#lowNodes].flatMap((node) => world.by(volumes, "kept", node).map(({ id }) => id));
   }
 
-  /** The ids of the volumes whose jobs this wakeup may affect. */
-  #concerned(wakeup: Wakeup): readonly string[] {
+  #review(volume: string, now: number): readonly Command[] {
     const world = this.#world;
-    const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
-    const ofJobs = (jobs: Iterable<VolumeJob>) => Array.from(jobs, ({ row }) => row.volume);
-    if (wakeup.sweep || changed(generations).length + changed(siteProfiles).length > 0)
-      return [
-        ...[...world.all(volumes), ...world.all(catalogs)].map(({ id }) => id),
-        ...ofJobs(world.all(volumeJobs)),
-      ].toSorted();
-    // Any job may wait for a node, or for another job's end.
-    const hasEnded = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.endedAt != null);
-    const mayUnblockJobs = hasEnded || [agents, fences, migrations, protections].some((table) => changed(table).length > 0);
-    // The jobs of a set also wait for each other's orders and steps.
-    const hasSetChanged = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.set !== undefined);
-    return [
-      ...(hasSetChanged ? ofJobs(world.by(volumeJobs, "open", "queued").filter(({ row }) => row.set !== undefined)) : []),
-      ...changed(volumes),
-      ...changed(catalogs),
-      ...changed(volumeJobs).map(parentOf),
-      ...wakeup.due.flatMap(({ noun, id }) => (noun === catalogs.name ? id : [])),
-      ...(changed(placements).length > 0 ? ofJobs(world.by(volumeJobs, "open", "staged")) : []),
-      ...changed(workloads).flatMap((name) => [
-        ...[...volumesOfWorkload(world, name), ...world.by(volumes, "user", name), ...world.by(catalogs, "workload", name)].map(
-          ({ id }) => id,
-        ),
-        ...ofJobs(world.by(volumeJobs, "workload", name)),
-      ]),
-      ...(mayUnblockJobs ? ofJobs(world.by(volumeJobs, "open", "yes")) : []),
-    ];
+    for (const job of world.by(volumeJobs, "volume", volume)) {
+      const needsBids = job.row.state === "queued" && "among" in planDispatch(world, job);
+      if (needsBids && !this.#askAt.has(job.id)) this.#askAt.set(job.id, 0);
+    }
+    // A dry run of the rule: the command is submitted only if it would record something.
+    return reviewVolume(world, volume, now, "").length > 0 ? [ReviewVolumeJobs.of(volume, {})] : [];
   }
 
   /**

@@ -6,11 +6,10 @@ import { agents, agentSupports } from "@aether/core/internal/cluster/agent/state
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { fences } from "@aether/core/internal/fencing/fence/state";
-import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements } from "@aether/core/internal/workloads/placement/state";
 import { isResponding, estimateLossMs, userOfVolume } from "@aether/core/internal/storage/failover/volume-failover";
 import { workloadOfVolume, volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
 import { diskSetOf } from "@aether/core/internal/storage/failover/disk-set";
@@ -47,10 +46,6 @@ const copyMsMax = 6 * 3_600_000;
 
 export const replicationController = (ports: ReplicationPorts): NodeController => ({
   name: "volume-replicas",
-  // Late for `artifact`, `class`, `cluster`, `node`, `node-role`, `node-system`, `operation-target`, `pool`, `secret`, `secret-store`,
-  // `vm-network`: they tell which nodes can take a replica or claim a volume. The search for a node is repeated within `assignMsMax`.
-  // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
-  watches: [volumes, volumeJobs, workloads, placements, agents, fences, generations].map(({ name }) => name),
   gapMs: 250,
   start: (context) => new Replicas(context, ports),
 });

@@ -5,7 +5,7 @@ import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { artifacts, findUsers } from "@aether/core/internal/workloads/artifact/state";
 import { RecordArtifactCopies } from "@aether/core/internal/cluster/backup-job/commands";
 import { whyCharsMax } from "@aether/core/internal/cluster/backup-job/events";
-import { backups, backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -33,7 +33,6 @@ export const artifactControllers = (service: ArtifactService): NodeController[] 
 /** On every member: fetches the artifacts that it lacks. */
 const copies = (service: ArtifactService): NodeController => ({
   name: "artifact-copies",
-  watches: [artifacts.name],
   runsOn: "member",
   gapMs: 500,
   start: (context) => {
@@ -42,7 +41,7 @@ const copies = (service: ArtifactService): NodeController => ({
     return {
       reconcile: async () => {
         const held = new Set(await service.folder.held());
-        const missing = listWantedArtifacts(service).filter(({ digest }) => !held.has(digest));
+        const missing = listWantedArtifacts(context.world, service).filter(({ digest }) => !held.has(digest));
         await attempts.each(missing, ({ digest, bytes }) => service.obtain(digest, bytes));
         return [];
       },
@@ -53,8 +52,6 @@ const copies = (service: ArtifactService): NodeController => ({
 /** Collects garbage and verifies the files. It is separate from `copies`, so that hashing old files does not hold up new ones. */
 const upkeep = (service: ArtifactService): NodeController => ({
   name: "artifact-upkeep",
-  // Needs no wake-up for any other table: it runs once in each `collectMs`.
-  watches: [],
   runsOn: "member",
   start: (context) => {
     const attempts = new Attempts(service, context, "artifact-missing");
@@ -67,7 +64,7 @@ const upkeep = (service: ArtifactService): NodeController => ({
             service.parts.log.warn("artifacts-not-collected", { why: message }),
           );
           // `obtain` verifies a file that is there, and fetches it again if it is damaged.
-          await attempts.each(listWantedArtifacts(service), ({ digest, bytes }) => service.obtain(digest, bytes));
+          await attempts.each(listWantedArtifacts(context.world, service), ({ digest, bytes }) => service.obtain(digest, bytes));
         }
         context.wakeIn(Math.max(0, dueAt - performance.now()));
         return [];
@@ -102,8 +99,6 @@ export async function collectGarbage(
 /** On the leader: copies the artifacts to the backups' git remote, once a backup has been pushed there. */
 const remoteCopies = (service: ArtifactService): NodeController => ({
   name: "artifact-remote",
-  // Late for `cluster`: a fault is recorded only from feature level 6 on.
-  watches: [artifacts.name, backups.name],
   gapMs: 500,
   start: (context) => {
     const attempts = new Attempts(service, context, "artifact-not-at-remote");
@@ -122,7 +117,7 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
       reconcile: async () => {
         const { remote } = service.parts.backups();
         if (remote === null || !isPushedTo(remote.url)) return planReports(context.world, "");
-        const lacking = listWantedArtifacts(service).filter(({ digest }) => copied.get(digest) !== remote.url);
+        const lacking = listWantedArtifacts(context.world, service).filter(({ digest }) => copied.get(digest) !== remote.url);
         await attempts.each(lacking, async ({ digest, bytes }) => {
           await service.obtain(digest, bytes);
           await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
@@ -152,9 +147,9 @@ function planReports(world: World, why: string): readonly Command[] {
 }
 
 /** The artifacts that rows or backups name, the smallest first. */
-function listWantedArtifacts({ parts, backedUp }: ArtifactService): SizedArtifact[] {
+function listWantedArtifacts(world: World, { backedUp }: ArtifactService): SizedArtifact[] {
   const sizes = new Map(backedUp);
-  for (const { id, row } of parts.store.world.all(artifacts)) sizes.set(id, row.bytes);
+  for (const { id, row } of world.all(artifacts)) sizes.set(id, row.bytes);
   return [...sizes].map(([digest, bytes]) => ({ digest, bytes })).toSorted((a, b) => a.bytes - b.bytes);
 }
 

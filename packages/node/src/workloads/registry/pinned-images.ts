@@ -3,7 +3,7 @@ import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { Table } from "@aether/core/internal/kernel/world";
 import { RecordPinnedImage } from "@aether/core/internal/workloads/pinned-image/commands";
 import { pinnedImages } from "@aether/core/internal/workloads/pinned-image/state";
@@ -24,10 +24,6 @@ const dayMs = 24 * hourMs;
 
 export const pinnedImageController = (ports: PinnedImagePorts): NodeController => ({
   name: "pinned-images",
-  // Needs no wake-up for `pinned-image`: only this controller writes it.
-  // Needs no wake-up for `secret`: a tenant's login is read when its image is asked for, which a timer decides.
-  // Late for `cluster`: images are recorded only from a certain feature level on.
-  watches: [workloads.name, services.name],
   // Each pass asks for at most one image, so this is also the pause between two requests.
   gapMs: 1_000,
   start: (context) => new PinnedImages(ports, context),
@@ -58,8 +54,7 @@ class PinnedImages implements Reconciler {
 
   reconcile(wakeup: Wakeup): readonly Command[] {
     const { world } = this.#context;
-    const idsOf = <Row>(table: Table<Row>): readonly string[] =>
-      wakeup.sweep ? Array.from(world.all(table), ({ id }) => id) : changedIds(wakeup, table.name);
+    const idsOf = (table: Table<never>): readonly string[] => subjectsOf(world, wakeup, [table]).outdated;
     for (const name of idsOf(workloads)) {
       const row = world.get(workloads, name)?.row;
       this.#noteUses(`workload/${name}`, row === undefined ? [] : imagesOfWorkload(name, row));
@@ -68,7 +63,7 @@ class PinnedImages implements Reconciler {
       const row = world.get(services, name)?.row;
       this.#noteUses(`service/${name}`, row === undefined ? [] : imagesOfService(name, row));
     }
-    if (wakeup.sweep) for (const { id } of world.all(pinnedImages)) this.#dirty.add(id);
+    for (const id of idsOf(pinnedImages)) this.#dirty.add(id);
     if (!supports(world, "pinnedImages")) return [];
     this.#askNext();
     const commands = [...this.#dirty].flatMap((id) => this.#commandFor(id) ?? []);

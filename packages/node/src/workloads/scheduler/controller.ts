@@ -3,37 +3,27 @@
  * workload's instances with its declaration. It yields events to record, vacancies (instances that need a node, and go to auction),
  * departures (virtual machines to migrate) and obstacles (why an instance cannot be auctioned).
  */
-import { nodeRoles } from "@aether/core/internal/bundles/node-role/state";
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
 import { isEvacuated } from "@aether/core/internal/cluster/agent/drain";
-import { deployments } from "@aether/core/internal/delivery/deployment/state";
-import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { whyDrainWaits } from "@aether/core/internal/storage/drbd/drain";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
 import { auctions } from "@aether/core/internal/workloads/auction/state";
 import { nodeClasses } from "@aether/core/internal/metal/objects/state";
-import { fences } from "@aether/core/internal/fencing/fence/state";
-import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
-import { targets } from "@aether/core/internal/maintenance/operation/state";
-import { nodeSystems } from "@aether/core/internal/maintenance/rollout/state";
-import type { World } from "@aether/core/internal/kernel/world";
+import { changedIds, reviewEach, subjectsOf, type Subjects, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { Table, World } from "@aether/core/internal/kernel/world";
 import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
-import { isActive, placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { pools } from "@aether/core/internal/workloads/pool/state";
-import { hasOnlyDaemons } from "@aether/core/internal/workloads/placement/instances";
 import { requestMigration } from "@aether/core/internal/scheduling/mobility/migratable";
 import { planWorkload } from "@aether/core/internal/scheduling/plan/plan";
-import { workloadsOfVolume } from "@aether/core/internal/workloads/placement/volume-users";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
-import { rosters } from "@aether/core/internal/workloads/roster/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
-import { parentOf, volumeJobs } from "@aether/core/internal/storage/job/state";
-import { vmSnapshots } from "@aether/core/internal/storage/vm-snapshot/state";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { ReconcileWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -45,7 +35,6 @@ import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
 import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
-import { hostGrants } from "@aether/core/internal/workloads/host-grant/state";
 
 export interface AuctionPorts {
   readonly timers: Pick<Clock, "now">;
@@ -68,35 +57,6 @@ const pauseMsPerInstance = 0.1;
 
 export const workloadController = (ports: SchedulerPorts): NodeController => ({
   name: "workloads",
-  // Needs no wake-up for `auction`: it holds the results of this controller's own auctions.
-  // Needs no wake-up for `whyNoTurn()`: a migration that waits for its turn is polled.
-  // Late for `app-service`, `artifact`, `chassis`, `cluster`, `fencing`, `instance`, `machine`, `nic`, `node`, `operation`, `routing`,
-  // `vm-address-hold`, `vm-network`, `volume-backup`: they shape a workload's plan and its bids: its networks, its routing, what can
-  // migrate, and how its nodes are fenced.
-  watches: [
-    workloads,
-    placements,
-    successors,
-    rosters,
-    volumes,
-    volumeJobs,
-    vmSnapshots,
-    migrations,
-    volumeMigrations,
-    agents,
-    fences,
-    nodeSystems,
-    nodeRoles,
-    targets,
-    pools,
-    nodeClasses,
-    tenants,
-    generations,
-    secrets,
-    secretStores,
-    hostGrants,
-    deployments,
-  ].map(({ name }) => name),
   start: (context) => new Scheduler(context, ports),
 });
 
@@ -129,11 +89,14 @@ class Scheduler implements Reconciler {
 
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {
     if (this.#errors.length > 0) throw this.#errors.pop();
-    this.#notice(wakeup);
+    const { outdated, review } = subjectsOf(this.#world, wakeup, [workloads]);
+    this.#mark(outdated);
+    this.#noticeNodes(wakeup);
+    this.#noticeRoom(wakeup);
     this.#noticeReturns(wakeup, now);
     const evacuations = this.#evacuations();
     for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
-    this.#plan(now);
+    this.#plan(review, now);
     for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
     if (this.#nextBatchAt === Infinity) return evacuations;
     const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#ports.timers.now();
@@ -142,40 +105,34 @@ class Scheduler implements Reconciler {
     return evacuations;
   }
 
-  /** Marks the workloads that the changed rows concern, and makes the queued auctions due if room may have become free. */
-  #notice(wakeup: Wakeup): void {
+  #noticeNodes(wakeup: Wakeup): void {
+    const changed = reviewEach(this.#world, wakeup, [agents], (name) => (this.#candidates.refresh(name) ? [name] : []));
+    if (changed.length === 0) return;
+    // The wait for stragglers is in no row.
+    this.#mark([...this.#blocked.keys()]);
+    this.#queue.capacityChanged();
+  }
+
+  /** Makes the queued auctions due if the nodes may now bid differently. Bids are in no row, so the queue also repeats them by a timer. */
+  #noticeRoom(wakeup: Wakeup): void {
+    const world = this.#world;
     const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
-    if (wakeup.sweep || [pools, nodeClasses, generations, hostGrants].some((table) => changed(table).length > 0)) {
-      this.#candidates.refreshAll();
-      this.#mark(Array.from(this.#world.all(workloads), ({ id }) => id).toSorted());
-      return this.#nodesChanged();
-    }
-    this.#mark([...changed(workloads), ...wakeup.due.flatMap(({ noun, id }) => (noun === workloads.name ? id : []))]);
-    // An instance waits for its volumes' migration, whose end also frees room.
-    const moves = changed(volumeMigrations).flatMap((id) => this.#world.get(volumeMigrations, id)?.row ?? []);
-    const moved = moves.flatMap((row) => (row.phase === "aborted" || row.phase === "discarding" ? row.volumes : []));
-    const placed = changed(placements);
-    const stored = [...changed(volumes), ...moved.map(({ id }) => id)];
-    this.#mark([...placed.map(workloadOf), ...changed(rosters)]);
-    // A gate or a pause holds the update of a release in place, whose workload has its service's name.
-    this.#mark(changed(deployments).map(serviceOf));
-    this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].flatMap((id) => workloadsOfVolume(this.#world, id)));
-    this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
-    this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));
-    if (changed(successors).some((id) => this.#world.get(successors, id) === undefined)) this.#queue.capacityChanged();
-    const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
+    const rowsOf = <Row>(table: Table<Row>) =>
+      changed(table)
+        .flatMap((id) => world.get(table, id) ?? [])
+        .map(({ row }) => row);
+    const freeing = rowsOf(placements).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
-    const hasReleased = changed(migrations).some((id) => !isOpen(this.#world.get(migrations, id)?.row ?? { phase: "aborted" }));
-    const jobs = changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row ?? []);
-    const hasDrillEnded = jobs.some(({ task, endedAt }) => task.kind === "drill" && endedAt !== null);
-    if (freeing.length > 0 || stored.length > 0 || hasReleased || hasDrillEnded) this.#queue.capacityChanged();
-    // A target is a node's part in an operation, and its id ends in the node's name.
-    const operated = changed(targets).map((id) => id.slice(id.indexOf("/") + 1));
-    const nodes = [...[agents, fences, nodeSystems, nodeRoles].flatMap(changed), ...operated, ...this.#candidates.held].filter(
-      (name) => this.#candidates.refresh(name),
+    const hasFreedRoom =
+      freeing.length > 0 ||
+      changed(successors).some((id) => world.get(successors, id) === undefined) ||
+      changed(migrations).some((id) => !isOpen(world.get(migrations, id)?.row ?? { phase: "aborted" })) ||
+      rowsOf(volumeMigrations).some(({ phase }) => phase === "aborted" || phase === "discarding") ||
+      rowsOf(volumeJobs).some(({ task, endedAt }) => task.kind === "drill" && endedAt !== null);
+    const hasOtherTerms = [volumes, pools, nodeClasses, tenants, secrets, secretStores].some(
+      (table) => changed(table).length > 0,
     );
-    for (const node of nodes) this.#markOn(node);
-    if (nodes.length > 0 || [tenants, secrets, secretStores].some((noun) => changed(noun).length > 0)) this.#nodesChanged();
+    if (hasFreedRoom || hasOtherTerms) this.#queue.capacityChanged();
   }
 
   /**
@@ -191,40 +148,19 @@ class Scheduler implements Reconciler {
     for (const name of queued) this.#queue.delete(name);
   }
 
-  #nodesChanged(): void {
-    this.#mark([
-      ...this.#blocked.keys(),
-      ...this.#queue.names(),
-      ...this.#world.by(workloads, "type", "daemon").map(({ id }) => id),
-    ]);
-    this.#queue.capacityChanged();
-  }
-
-  /** Marks the workloads that have a placement, a successor or a volume on the node. */
-  #markOn(node: string): void {
-    this.#mark(this.#world.by(successors, "node", node).map(({ id }) => workloadOf(id)));
-    this.#mark(this.#world.by(placements, "node", node).map(({ id }) => workloadOf(id)));
-    this.#mark(this.#world.by(volumes, "node", node).flatMap(({ id }) => workloadsOfVolume(this.#world, id)));
-  }
-
   #mark(names: readonly string[]): void {
     for (const name of names) this.#dirty.add(name);
   }
 
-  /** A draining node's daemons stop last, and then its agent is told to carry nothing. */
+  /** When a draining node's last instance has stopped, its agent is told to carry nothing. */
   #evacuations(): readonly Command[] {
     const draining = isSettled(this.#world) ? this.#world.by(agents, "has", "evacuation").map(({ id }) => id) : [];
-    for (const node of draining) {
-      const isLast =
-        hasOnlyDaemons(this.#world, node) && this.#world.by(placements, "node", node).some(({ row }) => isActive(row));
-      if (isLast) this.#markOn(node);
-    }
     return draining
       .filter((node) => isEvacuated(this.#world, node) && whyDrainWaits(this.#world, node) === null)
       .map((node) => CompleteEvacuation.of(node, {}));
   }
 
-  #plan(now: number): void {
+  #plan(review: Subjects["review"], now: number): void {
     const time = this.#ports.timers.now();
     for (const [name, until] of this.#paused) {
       if (until <= time) this.#paused.delete(name);
@@ -248,7 +184,7 @@ class Scheduler implements Reconciler {
         departures,
         obstacles,
         againAt = Infinity,
-      } = planWorkload(this.#world, workload, now);
+      } = review(name, () => planWorkload(this.#world, workload, now));
       planned += 1 + instances.length;
       if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
       const waitsUntil = this.#stragglers.waitOf(vacancies, now) ?? Infinity;
@@ -282,6 +218,7 @@ class Scheduler implements Reconciler {
 
   /** Holds the auctions that are due: asks the nodes for bids, submits their answers, and tells the queue what came of each. */
   async #holdBatch(): Promise<void> {
+    this.#context.noteWork?.("an auction");
     this.#nextBatchAt = Infinity;
     const announcement = new BatchAnnouncement(this.#world, this.#candidates);
     const entries = new Array<Entry>();

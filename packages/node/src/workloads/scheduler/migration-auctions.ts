@@ -19,8 +19,6 @@ const againMs = 1_000;
 
 export const migrationAuctionController = (ports: AuctionPorts): NodeController => ({
   name: "migration-auctions",
-  // Needs no wake-up for any other table: it polls while a migration is being prepared.
-  watches: [operations.name, targets.name],
   start({ world, wakeIn }) {
     const candidates = new Candidates(world);
     return {

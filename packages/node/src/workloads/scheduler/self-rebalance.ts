@@ -11,8 +11,6 @@ import { planRebalance } from "./rebalance.ts";
 
 export const rebalanceController = ({ askAgents }: AuctionPorts): NodeController => ({
   name: "rebalance",
-  // Needs no wake-up for any other table: it runs at each pool's interval.
-  watches: [pools.name],
   start({ world, wakeIn, submit }) {
     // A new leader waits a whole interval, so that elections cannot raise the rate of moves.
     const lastAt = new Map<string, number>();

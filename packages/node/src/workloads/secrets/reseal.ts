@@ -15,7 +15,6 @@ const pollMs = 1_000;
 
 export const resealController = (keyring: Keyring): NodeController => ({
   name: "reseal-secrets",
-  watches: [secrets.name],
   start: ({ world, wakeIn }) => ({
     async reconcile() {
       if (world.count(secrets) === 0) return [];

@@ -28,8 +28,6 @@ const pauseMs = 250;
 
 export const versionCheckController = (ports: VersionPorts): NodeController => ({
   name: "check-secret-versions",
-  // Needs no wake-up for `cluster`, `secret-store-outage`, `secret-version`: it reads them to record what a poll of a store has found.
-  watches: [workloads.name, secretStores.name, secrets.name],
   start: (context) => new VersionCheck(ports, context),
 });
 

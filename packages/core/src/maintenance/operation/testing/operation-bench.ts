@@ -137,11 +137,10 @@ export class OperationBench {
   round(ms = 1_000): void {
     const { world } = this;
     this.now += ms;
-    const things = [...this.#changed];
+    const changed = this.#changed;
     const due = world.due(this.now);
     this.#changed = new Set();
     for (const controller of this.controllers) {
-      const changed = new Set(things.filter((thing) => controller.watches.includes(thing.slice(0, thing.indexOf("/")))));
       for (const command of controller.reconcile(world, { changed, due, sweep: false }, this.now)) this.must(command, n1);
     }
     for (const { id, row } of [...world.all(members)]) if (row.duty === "draining") this.try({ type: "CompleteDrain", id }, n1);

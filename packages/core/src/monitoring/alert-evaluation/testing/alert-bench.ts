@@ -81,7 +81,7 @@ export class AlertBench {
   /** Passes as the controller makes them, until nothing is due now. */
   pass(): void {
     const now = this.now - this.stepped;
-    const due = this.world.due(this.now).filter(({ noun }) => alertExpiry.watches.includes(noun));
+    const due = this.world.due(this.now);
     for (const command of alertExpiry.reconcile(this.world, { changed: new Set(), sweep: false, due }, this.now))
       this.do(command, memberOf("n1"));
     for (let passes = 0; passes === 0 || this.#changed.size > 0 || this.evaluator.dueAt(true) <= now; passes++) {

@@ -24,7 +24,7 @@ export class SecretMarket extends Market {
     await this.pass(ms);
     for (let rounds = 0; rounds < 10; rounds++) {
       for (const controller of [secretController, secretVersion.controller!]) {
-        const due = this.world.due(this.clock.now()).filter(({ noun }) => controller.watches.includes(noun));
+        const due = this.world.due(this.clock.now());
         for (const command of controller.reconcile(this.world, { changed: new Set(), due, sweep: false }, this.clock.now()))
           this.try(command, memberOf("n1"));
       }
