@@ -352,6 +352,7 @@ const entries = [
   ["SecretReleased", { noun: "secret", times: [] }],
   ["SecretReverted", { noun: "secret", times: [] }],
   ["SecretOffered", { noun: "secret", times: [] }],
+  ["SecretValueKept", { noun: "secret", times: [] }],
   ["SecretStoreSet", { noun: "secret-store", times: [] }],
   ["SecretStoreRemoved", { noun: "secret-store", times: [] }],
   ["SecretVersionSeen", { noun: "secret-version", times: [] }],

@@ -558,6 +558,9 @@ export const clientRoutes = {
     check: "POST /v1/nodes/{name}/check",
     fix: "POST /v1/nodes/{name}/fix",
   },
+  outages: {
+    list: "GET /v1/outages",
+  },
   verdict: {
     get: "GET /v1/verdict",
   },
@@ -722,6 +725,7 @@ export interface DeclaredGroups {
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   hostChecks: typeof import("../maintenance/host-check/routes.ts").hostCheckRoutes;
+  outages: typeof import("../delivery/outage/routes.ts").outageRoutes;
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;

@@ -203,4 +203,6 @@ export const featureTable = {
   cloudPools: { level: 8, title: "pools of agents in the cluster file" },
   cloudReplacement: { level: 8, title: "replacements of cloud machines" },
   cloudDeletions: { level: 8, title: "records of deleted cloud machines" },
+  secretsWithData: { level: 8, agents: true, title: "generated secrets in backups and snapshots of volumes" },
+  readingBesideDrills: { level: 8, agents: true, title: "readings of a backup during its drill or verification" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -50,6 +50,8 @@ export interface BackupCodec<R = unknown> {
    * valid state of this noun, return such a string.
    */
   readonly restore: (id: string, now: R | undefined, wanted: unknown, world?: World) => readonly DomainEvent[] | string;
+  /** Why a plan leaves the thing alone for the sake of another thing, or null. `isChosen` says which things take part in the restore. */
+  readonly explainKept?: (world: World, id: string, isChosen: (noun: string, id: string) => boolean) => string | null;
   /** Whether a change of the thing is under way that its row does not show yet. Then {@link restore} is asked also if the row is as wanted. */
   readonly isChanging?: (world: World, id: string) => boolean;
   /** The feature level that a wanted state needs, where it has fields that are newer than their events. Asked after {@link restore} has taken it. */

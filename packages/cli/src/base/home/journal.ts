@@ -108,6 +108,8 @@ export interface FromBackup {
   readonly restoration: string | null;
   /** Null until the backup is restored. `index` is that of the entry that applied the restore. */
   readonly restored: { readonly index: number; readonly things: number } | null;
+  /** The volumes that may have got their first data after the backup, and wait until a node has read their repository. */
+  readonly laterVolumes?: readonly string[];
   /** What the restore has not brought back, for the run that finishes the cluster. */
   readonly notBack?: readonly { readonly what: string; readonly command: string }[];
 }

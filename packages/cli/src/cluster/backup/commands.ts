@@ -1,6 +1,6 @@
 /** `aether backup …`, as data. */
 import type { Argument, CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { confirmVolume, timeout, texts } from "../../base/terminal/flags.ts";
+import { confirmVolume, timeout, texts, detach } from "../../base/terminal/flags.ts";
 
 const tableAndJson = ["table", "json"] as const;
 const commit = (about: string): Argument => ({ name: "commit", about, optional: true, completion: "commit" });
@@ -99,7 +99,8 @@ const actionCommands: readonly CommandSpec[] = [
       { name: "dry-run", kind: "switch", about: "show the plan and change nothing" },
       yes,
       confirmVolume,
-      timeout("how long it may take (10m)"),
+      detach,
+      timeout("for the restore (10m), and until all serves (2m)"),
     ],
     outputs: tableAndJson,
     load: () => import("./restore.ts"),

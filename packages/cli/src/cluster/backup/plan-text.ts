@@ -2,6 +2,7 @@
 import type { NounName } from "@aether/core/internal/catalog";
 import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import type { RevertedSecret } from "@aether/core/internal/workloads/secret/restore-impact";
 import type { RestorePlan } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -79,9 +80,7 @@ function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
     ]),
     disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
     (plan.closedEntrances ?? []).map((node) => `entrance ${node} closes, and serves no more visitors`),
-    (plan.revertedSecrets ?? []).map(({ name, removed, usedBy }) =>
-      printable(`secret ${name} ${removed ? "is removed" : "gets its earlier value"}; used by ${usedBy.join(", ")}`),
-    ),
+    (plan.revertedSecrets ?? []).map(formatRevertedSecret),
     (plan.stakes?.volumes ?? []).map(formatVolumeAtStake),
     missingVolumes.map((id) => `volume ${id}: a backup holds no data, and its instance waits without it`),
     missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
@@ -93,6 +92,13 @@ function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
     ]),
     missingArtifacts.length === 0 ? "" : "  members fetch what the remote has; for the rest: aether artifact upload FILE\n",
   ];
+}
+
+function formatRevertedSecret({ name, removed, usedBy, heldBy }: RevertedSecret): string {
+  const parts = [`secret ${name} ${removed ? "is removed" : "gets its earlier value"}`];
+  if (usedBy.length > 0) parts.push(`used by ${usedBy.join(", ")}`);
+  if (heldBy !== undefined) parts.push(`the data in ${heldBy.join(", ")} stays, and may need the present value`);
+  return printable(parts.join("; "));
 }
 
 const moreLine = (count: number): string => (count <= 0 ? "" : `… and ${count} more (-o json shows up to 10,000)\n`);

@@ -1,8 +1,14 @@
 import { randomUUID } from "node:crypto";
+import type { Outage } from "@aether/core/internal/delivery/outage/find";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import { unconfirmedVolumes } from "@aether/core/internal/storage/consent/shapes";
+import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
+import { readOutages, awaitServing } from "../../base/placement/await-serving.ts";
+import { orNull } from "../../base/placement/read.ts";
 import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -20,6 +26,12 @@ import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-sta
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
+
+interface Applied {
+  readonly plan: RestorePlan;
+  readonly done: RestoreAnswer;
+  readonly before: readonly Outage[];
+}
 
 const waitMs = 600_000;
 /** A plan is made again if others write while a person reads it. After so many plans the command gives up. */
@@ -59,22 +71,20 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
       const notBack = listLooseEnds(plan);
       const text = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}nothing to do\n${renderLooseEnds(notBack, contextFlag(call))}`;
       shell.out(json ? `${JSON.stringify({ ...nothing, ...(notBack.length > 0 && { notBack }) })}\n` : text);
+      if (!call.switched("detach")) await awaitServing(connection.api, shell, { withinMs: 0 });
       return exit.done;
     }
     const shown = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}`;
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
-    const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call), () => [keepAdvice]);
+    const confirmed = [...confirmedVolumes(call), ...warnOfKeptVolumes(call, shell, plan)];
+    const consent = await askForConsent(shell, plan.stakes, confirmed, () => [keepAdvice]);
     await confirm(shell, `this changes ${counted(countChanges(plan), "thing")}`, call.switched("yes"));
     try {
+      const before = (await orNull(readOutages(connection.api))) ?? [];
       const done = await apply(call, shell, connection, source, plan, consent);
-      const notBack = listLooseEnds({ ...plan, kept: done.kept });
-      shell.out(
-        json ? `${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }) })}\n` : doneText(done, notBack, call),
-      );
-      shell.err(await askForUnreadable(connection.api));
-      shell.err(await askForSuspendedSources(connection.api));
+      await finish(call, shell, connection, { plan, done, before });
       return exit.done;
     } catch (error) {
       // "stale" says that the approved plan no longer fits the cluster. Only then is the person shown a new one.
@@ -84,6 +94,28 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
       shell.err("the cluster has changed since this was planned; the plan is now:\n");
     }
   }
+}
+
+/** A volume that is only left unused keeps its data. So a script is warned, where a terminal is asked. Returns the ids of these volumes. */
+function warnOfKeptVolumes(call: Invocation, shell: Shell, { stakes }: RestorePlan): readonly string[] {
+  if (shell.inIsTerminal || stakes === undefined) return [];
+  const unused = unconfirmedVolumes(stakes, confirmedVolumes(call)).filter(({ effect }) => effect === "unused");
+  for (const stake of unused) shell.err(`warning: ${formatVolumeAtStake(stake)}\n`);
+  return unused.map(({ volume }) => volume);
+}
+
+/** The result is printed before the wait, so that a person who interrupts the wait has the command for the undo. */
+async function finish(call: Invocation, shell: Shell, { api }: Connection, { plan, done, before }: Applied): Promise<void> {
+  const json = call.output === "json";
+  const isDetached = call.switched("detach");
+  // The wait follows the deployments, and names those that have not ended.
+  const notBack = listLooseEnds({ ...plan, kept: done.kept, ...(!isDetached && { deployments: [] }) });
+  if (!json) shell.out(doneText(plan, done, notBack, call));
+  shell.err(await askForUnreadable(api));
+  shell.err(await askForSuspendedSources(api));
+  const down = isDetached ? [] : await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
+  if (json)
+    shell.out(`${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }), ...(down.length > 0 && { down }) })}\n`);
 }
 
 function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
@@ -126,12 +158,15 @@ function formatHeading({ source }: RestorePlan): string {
 const contextFlag = (call: Invocation): string =>
   call.text("context") === undefined ? "" : ` --context ${call.text("context")}`;
 
-function doneText(done: RestoreAnswer, notBack: readonly LooseEnd[], call: Invocation): string {
+function doneText(plan: RestorePlan, done: RestoreAnswer, notBack: readonly LooseEnd[], call: Invocation): string {
   const kept = done.kept.length === 0 ? "" : `, ${done.kept.length} kept`;
   const same = contextFlag(call);
+  // A restore of everything would keep a secret that belongs to a volume, so the undo must name it too.
+  const hasHeldSecret = plan.revertedSecrets?.some(({ heldBy }) => heldBy !== undefined) === true;
+  const only = hasHeldSecret ? call.texts("only").map((pattern) => ` --only ${shellWord(pattern)}`) : [];
   return (
     `restored ${counted(done.things, "thing")} at index ${done.index}${kept}\n` +
     renderLooseEnds(notBack, same) +
-    `undo: aether backup restore --at-index ${done.before}${same}\n`
+    `undo: aether backup restore --at-index ${done.before}${only.join("")}${same}\n`
   );
 }

@@ -17,7 +17,7 @@ import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { providerFor } from "../../base/provider/provider-call.ts";
 import { isLocalPlan, planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
-import { restoreAtLeader, verifyBackup } from "./from-backup.ts";
+import { restoreAtLeader, verifyBackup, finishRestore } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { provisionerFor } from "./provisioner-for.ts";
@@ -49,9 +49,10 @@ export const run: Run = async (call, shell) => {
   try {
     const ready = await bootstrapCluster(asked, shell, steps);
     for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
-    const notBack = asked.from === null ? undefined : steps.journal.fromBackup?.notBack;
-    const text = readyText(ready, asked.from !== null) + renderLooseEnds(notBack ?? []);
-    shell.out(call.output === "json" ? `${JSON.stringify({ ...ready, notBack })}\n` : text);
+    const restore = asked.from === null ? undefined : steps.journal.fromBackup;
+    const left = restore && (await finishRestore(shell, ready.name, restore, call.duration("timeout")));
+    const text = readyText(ready, asked.from !== null) + renderLooseEnds(left?.notBack ?? []);
+    shell.out(call.output === "json" ? `${JSON.stringify({ ...ready, ...left })}\n` : text);
     shell.err(steps.hostSummary);
     shell.err(secretNote(shell, steps.journal));
     if (asked.from !== null) await noteInheritedAgents(shell, ready.name);

@@ -10,8 +10,11 @@ import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { reject } from "@aether/core/internal/kernel/command";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { registry } from "@aether/core/internal/registry";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 import { RestoreRunner, type Submit } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Remote } from "@aether/store/internal/git/remote";
+import { chooseContext, readContexts } from "../../base/context/contexts.ts";
+import { awaitServing } from "../../base/placement/await-serving.ts";
 import { shortCommit } from "../../base/repository/commit-text.ts";
 import { openPlace, reading, type OpenedPlace } from "../../base/repository/open-place.ts";
 import { accessTo, type BackupPlace } from "../../base/repository/place.ts";
@@ -19,10 +22,13 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
 import { resolveRemote } from "../provision/cluster-plan.ts";
 import { dialOf, type FromBackup } from "../../base/home/journal.ts";
 import type { Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
+import { holdLaterVolumes, releaseLaterVolumes } from "./later-volumes.ts";
 import { leftBehind } from "./left-behind.ts";
 import { readWorld } from "./new-world.ts";
 import { requireOldSecret } from "./old-secret.ts";
@@ -72,13 +78,20 @@ export async function verifyBackup(
   if (!isDrill && b.steps.journal.identity === null) await requireOldSecret(b, cluster.name, things);
   refuseHiddenVisitors(b.plan.configuration, things);
   const fitted = isDrill ? things : replaceCloudTls(things, b.steps.journal.provider, (text) => b.steps.warn(text));
+  const later = isDrill ? { things: fitted, held: [] } : holdLaterVolumes(fitted);
+  const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held };
   const restoration = begun?.restoration ?? null;
   await b.steps.write({
-    fromBackup: { repository: place.repository, commit: opened.commit, index, restoration, restored: null },
+    fromBackup: { repository: place.repository, commit: opened.commit, index, restoration, restored: null, ...laterVolumes },
   });
   const detail = `commit ${shortCommit(opened.commit)} of cluster ${cluster.name} at index ${index}: ${counted(files, "file")}, all intact`;
   return {
-    result: { ...opened, manifest, things: fitted, artifactsAt: withArtifacts ? { url: place.repository, ...access } : null },
+    result: {
+      ...opened,
+      manifest,
+      things: later.things,
+      artifactsAt: withArtifacts ? { url: place.repository, ...access } : null,
+    },
     detail,
   };
 }
@@ -107,10 +120,31 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
   const earlier = await appliedBefore(peers.api, begun);
   const restored = earlier ?? (await restoreNow(b, peers.api, backup, begun));
   if (backup.artifactsAt) await restoreArtifacts(b, peers.api, backup.artifactsAt, backup.things);
-  const notBack = leftBehind(backup.things, b.steps.journal.agents, memberRolesIn(b.plan.configuration).entrances);
+  const recorded = backup.things.filter(({ noun, id }) => noun !== volumes.name || begun.laterVolumes?.includes(id) !== true);
+  const notBack = leftBehind(recorded, b.steps.journal.agents, memberRolesIn(b.plan.configuration).entrances);
   await b.steps.write({ fromBackup: { ...begun, restoration: null, restored, notBack } });
   await rm(copyOf(b), { recursive: true, force: true });
   return { result: null, detail: `${counted(restored.things, "thing")} at index ${restored.index}` };
+}
+
+/** For a cluster that is ready. Returns what the restore has not brought back, and what is still down. */
+export async function finishRestore(
+  shell: Shell,
+  cluster: string,
+  { notBack = [], laterVolumes = [] }: FromBackup,
+  withinMs?: number,
+) {
+  const connection = await connectContext(chooseContext(await readContexts(shell.home), cluster, undefined));
+  try {
+    if (laterVolumes.length > 0) shell.err(`looking for later backups of ${counted(laterVolumes.length, "volume")}\n`);
+    const held = await releaseLaterVolumes(connection.api, laterVolumes);
+    // An instance waits for an unreadable secret until a person gives the old cluster secret.
+    const hasUnreadableSecrets = (await askForUnreadable(connection.api)) !== "";
+    const down = await awaitServing(connection.api, shell, { withinMs: hasUnreadableSecrets ? 0 : withinMs });
+    return { notBack: [...notBack, ...held], ...(down.length > 0 && { down }) };
+  } finally {
+    connection.close();
+  }
 }
 
 /** The result of an earlier run's restore, if it was applied. That run may have been killed before it got the answer. */

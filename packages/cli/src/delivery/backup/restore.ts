@@ -1,13 +1,13 @@
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
-import { readVolume } from "../../base/placement/volumes.ts";
+import { awaitServing } from "../../base/placement/await-serving.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText, parseMoment } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { awaitUsers, listReadyUsers } from "../../storage/volume/await-users.ts";
+import { formatRestoredSecrets, formatPlannedSecrets } from "../../storage/volume/secrets-text.ts";
 import {
   countText,
   findCause,
@@ -38,7 +38,6 @@ export const run = withTarget(async (target) => {
   shell.err(planText(await readSets(target)));
   const question = `this replaces the data of ${countText(sets.volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
   await confirmByName(shell, question, name, call.switched("yes"));
-  const users = call.switched("detach") ? [] : await listAllReadyUsers(target, sets);
   const { answer } = await clientOf(api).applicationBackups.restore(application, once({ body: { ...scope, ...source } }));
   if (call.switched("detach"))
     return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
@@ -47,7 +46,8 @@ export const run = withTarget(async (target) => {
   await requireRestored(target, jobs);
   printResult(call, shell, { id: answer.id, ...source, jobs }, `${name} is restored from ${what}: ${countText(jobs)}`);
   shell.err(keptText(jobs, name));
-  await awaitUsers(target, users);
+  shell.err(formatRestoredSecrets(jobs.map(({ outcome }) => outcome)));
+  await awaitServing(api, shell, { volume: jobs[0]?.volume, withinMs: call.duration("timeout") });
 });
 
 function refuseMixedSources({ call }: Target): void {
@@ -108,13 +108,8 @@ function planText(sets: SetsShown): string {
       plan.whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back: ${plan.whyNotKept}`;
     return `the present data of ${volume} (${plan.replaces}) ${fate}\n`;
   });
-  return lines.join("") + leftOutText(sets, "the restore does not change");
-}
-
-async function listAllReadyUsers({ api }: Target, { volumes }: SetsShown) {
-  const users = [];
-  for (const { volume } of volumes) users.push(...(await listReadyUsers(api, await readVolume(api, volume))));
-  return [...new Map(users.map((user) => [user.name, user])).values()];
+  const secrets = formatPlannedSecrets(sets.volumes.map(({ restorePlan }) => restorePlan));
+  return lines.join("") + secrets + leftOutText(sets, "the restore does not change");
 }
 
 async function requireRestored(target: Target, jobs: readonly JobShown[]): Promise<void> {

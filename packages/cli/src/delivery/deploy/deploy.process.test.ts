@@ -74,8 +74,8 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether logs my-service.0");
   await typed("aether app rollback");
   expect(await served()).toBe("1.0.0");
-  expect(await says(`aether backup restore ${commit} --yes`)).toMatch(/release "1.0.0" → "1.1.0".*my-service is not back yet/s);
-  await expect.poll(() => served(), { timeout: 60_000, interval: 100 }).toBe("1.1.0");
+  expect(await says(`aether backup restore ${commit} --yes`)).toMatch(/release "1.0.0" → "1.1.0"/);
+  expect(await served()).toBe("1.1.0");
   await typed("aether app status --watch");
   expect(await says("aether app scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
   async function restartUnderLoad(): Promise<void> {

@@ -1,18 +1,20 @@
 import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
+import { isPartial } from "@aether/core/internal/storage/job/state";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
+import { awaitServing } from "../../base/placement/await-serving.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
-import { awaitUsers, listReadyUsers } from "./await-users.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
 import { restoreHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
 
 interface Choice {
   readonly task: JobTask;
@@ -36,9 +38,9 @@ export const run = withBackups(async (session) => {
   if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, call.text("node"))}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
+  if (!isPartial(task)) shell.err(formatPlannedSecrets([restorePlan]));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
-  const users = call.switched("detach") ? [] : await listReadyUsers(api, volume);
   const { outcome } = await runJob(
     session,
     id,
@@ -49,7 +51,8 @@ export const run = withBackups(async (session) => {
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: the replaced data is not kept: ${outcome.kept.whyNot}\n`);
   else if (outcome.kept?.volumes.includes(id) === true)
     shell.err(`to undo this within a day: aether volume restore ${id} --undo\n`);
-  await awaitUsers(session, users);
+  shell.err(formatRestoredSecrets([outcome]));
+  if (!call.switched("detach")) await awaitServing(api, shell, { volume: id, withinMs: call.duration("timeout") });
 });
 
 function excludedText({ excluded: { kept = [], missing = [] } = { kept: [], missing: [] } }: Outcome): string {

@@ -3,7 +3,9 @@ import { randomUUID } from "node:crypto";
 import { parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf, once } from "../../base/context/api.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -23,11 +25,13 @@ export const set: Run = async (call, shell) => {
   return withSecrets(call, shell, async (api) => {
     const body = { base64: value.toString("base64") };
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
-    const { revision, onChange } = await clientOf(api).secrets.get(name);
+    const { revision, onChange, heldBy } = await clientOf(api).secrets.get(name);
     const lines = changed
       ? [`secret ${name} is set (revision ${revision})`, ...reactionLines(onChange)]
       : [`secret ${name} has this value already`];
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
+    if (changed && heldBy !== undefined)
+      shell.err(`warning: the data in ${some(heldBy)} may hold the earlier value; change it there too\n`);
     return exit.done;
   });
 };
@@ -35,6 +39,12 @@ export const set: Run = async (call, shell) => {
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const name = parseSecretPath(call);
+    const heldBy = (await orNull(clientOf(api).secrets.get(name)))?.heldBy;
+    if (heldBy !== undefined) {
+      const risk = `the data in ${some(heldBy)} may need the value of ${name}, and a value that is generated later will differ`;
+      if (shell.inIsTerminal && !call.switched("force")) await confirm(shell, risk, false);
+      else shell.err(`warning: ${risk}\n`);
+    }
     const { index } = await clientOf(api).secrets.remove(name, {
       query: { force: `${call.switched("force")}` },
       idempotencyKey: randomUUID(),

@@ -48,6 +48,12 @@ export interface Plan {
 /** Whether a thing takes part, for `--only`. */
 export type Chosen = (noun: string, id: string) => boolean;
 
+/** What the plan of one thing must know of the others. */
+interface WholeRestore {
+  readonly chosen: Chosen;
+  readonly backedUpAgents: ReadonlyMap<string, BackedUpAgent>;
+}
+
 /** Nouns in the registry's order, things by id. Nouns without a codec are not looked at. */
 export function planRestore(registry: Registry, world: World, wanted: Iterable<WantedThing>, chosen: Chosen): Plan {
   const steps = planSteps(registry, world, wanted, chosen);
@@ -94,7 +100,7 @@ export function* planSteps(
     }
     for (const id of yield* sortSteps([...ids], byText)) {
       if (++examined % stepThings === 0 || due()) yield;
-      const planned = planThing(world, name, backup, id, ofNoun.get(id), backedUpAgents);
+      const planned = planThing(world, name, backup, id, ofNoun.get(id), { chosen, backedUpAgents });
       if (planned === null) unchanged++;
       else if ("why" in planned) kept.push(planned);
       else things.push(planned);
@@ -110,7 +116,7 @@ function planThing(
   backup: BackupCodec,
   id: string,
   wanted: unknown,
-  backedUpAgents: ReadonlyMap<string, BackedUpAgent>,
+  { chosen, backedUpAgents }: WholeRestore,
 ): PlannedThing | KeptThing | null {
   const stored = world.get(byName(noun), id);
   const current = stored === undefined ? undefined : backup.wanted(stored.row);
@@ -120,7 +126,8 @@ function planThing(
   if (typeof events === "string") return { noun, id, why: events };
   if (events.length === 0) return null;
   const node = backup.nodeOf?.(id, wanted);
-  const why = node === undefined ? null : explainKeptNode(world, node, backedUpAgents.get(node), wanted);
+  const ofNode = node === undefined ? null : explainKeptNode(world, node, backedUpAgents.get(node), wanted);
+  const why = ofNode ?? backup.explainKept?.(world, id, chosen) ?? null;
   if (why !== null) return { noun, id, why };
   const kindIfStored = wanted === undefined ? "removed" : "changed";
   const kind = stored === undefined ? "created" : kindIfStored;

@@ -176,7 +176,14 @@ const impact = {
   goesOn: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Text, command: Text }))),
   /** Secrets in use that would get an earlier value, or be removed. From 0.8.0 on. */
   revertedSecrets: Schema.optionalKey(
-    Schema.Array(Schema.Struct({ name: Text, removed: Schema.Boolean, usedBy: Schema.Array(Text) })),
+    Schema.Array(
+      Schema.Struct({
+        name: Text,
+        removed: Schema.Boolean,
+        usedBy: Schema.Array(Text),
+        heldBy: Schema.optionalKey(Schema.Array(Text)),
+      }),
+    ),
   ),
   /** The nodes whose entrances would close. From 0.8.0 on. */
   closedEntrances: Schema.optionalKey(Schema.Array(Text)),

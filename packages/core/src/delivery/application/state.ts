@@ -2,6 +2,7 @@
 import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
+import { inTenant } from "../../workloads/spec/secrets.ts";
 import type { Lifetime } from "../copies/events.ts";
 import { isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
 import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
@@ -33,7 +34,7 @@ export type Service = Stored<ServiceRow>;
 
 export const services: Table<
   ServiceRow,
-  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating"
+  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating" | "generates"
 > = {
   name: "app-service",
   indexes: {
@@ -41,6 +42,7 @@ export const services: Table<
     shortName: ({ shortName }) => (shortName === undefined ? [] : [shortName]),
     copyOf: ({ copyOf }) => (copyOf === undefined ? [] : [copyOf]),
     generating: ({ generatedSecrets }) => (generatedSecrets === undefined ? [] : [""]),
+    generates: ({ generatedSecrets = [], tenant }) => [...new Set(generatedSecrets.map((path) => inTenant(path, tenant)))],
     formerApplication: ({ formerNames = [] }) => [...new Set(formerNames.flatMap((name) => name.split("/", 1)))],
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),

@@ -3,6 +3,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../../workloads/secret-store/state.ts";
 import { decideSetSecret, secretRoomRefusal } from "../../workloads/secret/decide.ts";
+import { listHoldingVolumes } from "../../workloads/secret/holders.ts";
 import { purposeOf } from "../../workloads/secret/names.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { passwordPathOf } from "../../workloads/spec/backup.ts";
@@ -45,4 +46,18 @@ export function generatedSecretsRefusal(
   }
   const missing = generatedSecrets.filter((path) => isMissing(world, inTenant(path, tenant)));
   return missing.length === 0 ? null : secretRoomRefusal(world, tenant, missing.length);
+}
+
+/** For the secrets that would be generated although their data exists already. */
+export function warnOfNewValues(
+  world: World,
+  { id, generatedSecrets = [], tenant }: typeof DeployApplication.Type,
+): readonly string[] {
+  return generatedSecrets.flatMap((name) => {
+    const path = inTenant(name, tenant);
+    const [volume] = isMissing(world, path) ? listHoldingVolumes(world, path) : [];
+    if (volume === undefined) return [];
+    const remedy = `to get both from a backup: aether app restore ${id}`;
+    return `the secret ${name} gets a new value, and the data in ${volume} may need the former one; ${remedy}`;
+  });
 }

@@ -19,7 +19,7 @@ import type { DeclaredJob } from "../release/job.ts";
 import { routeText } from "../routing/plan.ts";
 import { everyAnswer } from "./commands.ts";
 import { ServiceOriginSet } from "./events.ts";
-import { generatedSecretsRefusal } from "./generated-secrets.ts";
+import { generatedSecretsRefusal, warnOfNewValues } from "./generated-secrets.ts";
 import { planLifetime } from "./lifetime.ts";
 import { findMoves } from "./moved.ts";
 import { declaredCopy, listRelatives, readCopy, withRenames, type Copy } from "./parts.ts";
@@ -80,7 +80,7 @@ export function planCopy(
   const outdated = ids.filter((id) => !isSameJson(originOf(world.get(services, id)?.row ?? {}), origin));
   return {
     answer: { ...(questions.length > 0 && { questions }), ...lifetime.answer },
-    warnings: [...warnings, ...lifetime.warnings],
+    warnings: [...warnings, ...lifetime.warnings, ...warnOfNewValues(world, command)],
     events: [...outdated.map((id) => ServiceOriginSet.of(id, origin)), ...lifetime.events],
   };
 }

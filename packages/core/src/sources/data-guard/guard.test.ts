@@ -85,14 +85,13 @@ describe("a renamed volume", () => {
     expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused);
   });
 
-  it("is refused in a restore of the cluster", () => {
+  it("passes in a restore of the cluster, which keeps the data", () => {
     const bench = withWorkload();
     const wanted = { spec: bench.declare("pgdata")["spec"], state: "running" };
     const { version = 0 } = bench.world.get(workloads, "db") ?? {};
     bench.must(BeginRestore.of("r", { source: { commit: null, index: 1, at: 1 }, things: 1, parts: 1 }));
     bench.must(StageRestorePart.of("r/1", { things: [{ noun: workloads.name, id: "db", version, wanted }] }));
-    expect(bench.ask(ApplyRestore.of("r", {}))).toBe(leftUnused);
-    expect(bench.must(ApplyRestore.of("r", confirmed)).events[0]?.type).toBe(RestoreApplied.type);
+    expect(bench.must(ApplyRestore.of("r", {})).events[0]?.type).toBe(RestoreApplied.type);
   });
 });
 

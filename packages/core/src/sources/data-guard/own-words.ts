@@ -2,6 +2,7 @@
  * What a command's own words already agree to. All else that needs consent must be in its `confirmVolumes`, so a command that is not
  * listed here, and has no such field, cannot put a volume at stake.
  */
+import { ApplyRestore } from "../../cluster/restoration/commands.ts";
 import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
 import { ExpireApplication } from "../../delivery/copies/commands.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
@@ -37,9 +38,10 @@ export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
   [ExpireApplication.type, keepsData],
   // The workload that is named gets the data that it had.
   [RecoverWorkload.type, ({ effect }) => effect === "handed-over"],
-  // These two go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.
+  // These three go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.
   [RollBackDeployment.type, keepsData],
   [RevertVm.type, keepsData],
+  [ApplyRestore.type, keepsData],
   [
     ApplyObjects.type,
     ({ effect }, command) => effect === "unused" && deletesKubernetesObject(command as typeof ApplyObjects.Type),

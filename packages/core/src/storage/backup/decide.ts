@@ -30,7 +30,7 @@ import { isAllDisks } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
-import { award, planDispatch } from "./dispatch.ts";
+import { award, planDispatch, runsBeside } from "./dispatch.ts";
 import { drillExcess } from "./drills.ts";
 import { recordOutcome } from "./job-outcome.ts";
 import { requestRefusal } from "./request-refusals.ts";
@@ -73,6 +73,7 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     const isQueued = job.node === null;
     if (isQueued || replacesData(job.task) || job.cancelling) return false;
     if (!isResponding(world, job.node)) return true;
+    if (runsBeside(world, newTask, job)) return false;
     // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.
     const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
     const isRestore = replacesData(newTask) || readsDefinition;

@@ -6,7 +6,7 @@ import { agentSupports } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster, supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -21,7 +21,16 @@ import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { drillTemplateOf } from "../job/drill-template.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { copyTargetsOf, needsBackupTools, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
+import {
+  copyTargetsOf,
+  needsBackupTools,
+  parentOf,
+  replacesData,
+  stemsOfJob,
+  volumeJobs,
+  type VolumeJob,
+  type VolumeJobRow,
+} from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
@@ -29,6 +38,7 @@ import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { computeDrillRoom } from "./drills.ts";
+import { secretTerms } from "./generated-secrets.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
@@ -70,7 +80,7 @@ function followEarlierRestore(world: World, job: VolumeJob, others: readonly Vol
 function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
   const { volume, vm } = job.row;
   const first = stemsOfJob(job.row)
-    .flatMap((stem) => firstInLine(world, stem) ?? [])
+    .flatMap((stem) => firstInLine(world, stem, job.row.task) ?? [])
     .find((other) => other.id !== job.id && !areInStep(other, job));
   if (first !== undefined) return { waits: `job ${first.id} comes first` };
   const own = dispatchFor(world, job, volume);
@@ -105,14 +115,21 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
 }
 
 /** An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. Drills come last. */
-function firstInLine(world: World, instance: string): VolumeJob | undefined {
+function firstInLine(world: World, instance: string, task: JobTask): VolumeJob | undefined {
   const rank = ({ row }: VolumeJob): number => {
     if (row.state !== "queued") return 0;
     if (row.task.kind === "drill") return 3;
     return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
-  const open = world.by(volumeJobs, "instance", instance);
+  const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(world, task, row));
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
+}
+
+/** Whether the task only reads the repository, and the running job changes nothing there. An older agent would make the task wait. */
+export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): boolean {
+  const isCheck = ["drill", "verify"].includes(running.task.kind) && !("upkeep" in running.task);
+  if (!isCheck || running.node === null || !["list", "read"].includes(task.kind)) return false;
+  return supports(world, "readingBesideDrills") && agentSupports(world, running.node, "readingBesideDrills");
 }
 
 /** Why the node's agent would do the job wrongly, or null. One before 0.7.0 would restore all files, or drop the excluded folders. */
@@ -176,6 +193,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
     ...keepingTerms(world, job, node),
+    ...secretTerms(world, job.row, node),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),

@@ -18,6 +18,8 @@ import { describeVolume } from "../consent/volume.ts";
 import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
+import { listHeldSecrets } from "./generated-secrets.ts";
+import { isDataGone } from "./gone-data.ts";
 import type { RestorePlan } from "./shapes.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf } from "./state.ts";
@@ -48,11 +50,13 @@ export function keepingTerms(world: World, { id, row }: VolumeJob, node: string)
 /** What a restore on the volume's own node would replace. Undefined while it has no data. */
 export function planRestore(world: World, id: string): RestorePlan | undefined {
   const volume = world.get(volumes, id);
-  if (volume?.row.used !== true) return undefined;
+  if (volume?.row.used !== true || isDataGone(world, volume)) return undefined;
   const { node, driver } = volume.row;
   const staysThere = isShared(driver) || isResponding(world, node);
   const excluded = excludedFoldersOf(world, id);
+  const secrets = listHeldSecrets(world, id);
   return {
+    ...(secrets.length > 0 && { secrets }),
     ...(excluded.length > 0 && { excluded }),
     replaces: formatData(describeVolume(world, volume, "deleted")),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,

@@ -38,6 +38,8 @@ export const RestorePlan = Schema.Struct({
   whyNotKept: Schema.NullOr(Text),
   /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
   excluded: Schema.optionalKey(Schema.Array(Text)),
+  /** The generated secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
+  secrets: Schema.optionalKey(Schema.Array(Text)),
 });
 export type RestorePlan = typeof RestorePlan.Type;
 

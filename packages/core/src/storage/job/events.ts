@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { backupsListedMax, excludedMax, snapshotsMax } from "./limits.ts";
+import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax } from "./limits.ts";
 import {
   CaptureStep,
   SetId,
@@ -20,6 +20,7 @@ import {
   SnapshotName,
   VmTask,
   VolumeId,
+  CarriedSecret,
 } from "./shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -62,6 +63,8 @@ export const Terms = Schema.Struct({
   definition: Schema.optionalKey(WorkloadSpec),
   /** What a drill holds of its node. Feature level 7. */
   room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
+  /** Of a backup or a restore: the generated secrets that go with the data. Feature level 8. */
+  secrets: Schema.optionalKey(listOf(CarriedSecret, carriedSecretsMax)),
 });
 export type Terms = typeof Terms.Type;
 

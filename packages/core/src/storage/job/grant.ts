@@ -6,14 +6,15 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { usesRepository, volumeJobs } from "./state.ts";
 
-/** A node may have a repository's secrets only while it has a job there, and the key of a machine's TPM while it has a drill of that. */
+/** A node may have the secrets of a repository and of its data only while it has a job there, and the key of a TPM only for a drill. */
 export const volumeJobGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     world.by(volumeJobs, "view", agent).flatMap(({ row: { order, task, tenant } }) => {
       const isOwn = usesRepository(task) && order?.incarnation === world.get(agents, agent)?.row.incarnation;
       if (!isOwn) return [];
       const tpmKey = task.kind === "drill" ? order?.definition?.template.vm?.tpmKey : undefined;
-      return [...repositorySecretsOf(order?.policy, tenant), ...referencesIn([tpmKey ?? ""], tenant).map(({ path }) => path)];
+      const others = [...referencesIn([tpmKey ?? ""], tenant), ...(order?.secrets ?? [])];
+      return [...repositorySecretsOf(order?.policy, tenant), ...others.map(({ path }) => path)];
     }),
   usersOf: (world, path) =>
     world

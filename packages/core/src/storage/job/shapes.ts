@@ -1,6 +1,7 @@
 /** What is asked of a job on a volume, and what its node reports (docs/internals/storage/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
 import {
   anyVolumeIdPattern,
@@ -10,6 +11,7 @@ import {
   othersMax,
   snapshotNamePattern,
   snapshotsMax,
+  carriedSecretsMax,
 } from "./limits.ts";
 
 const optional = Schema.optionalKey;
@@ -153,6 +155,19 @@ export type Snapshot = typeof Snapshot.Type;
 export const Progress = Schema.Struct({ step: text(100), doneBytes: optional(Index), totalBytes: optional(Index) });
 export type Progress = typeof Progress.Type;
 
+/** A generated secret that goes with a volume's data. `use`, such as "db PASSWORD 0", is the same in each copy of the application. */
+export const CarriedSecret = Schema.Struct({ path: SecretPath, use: text(256) });
+export type CarriedSecret = typeof CarriedSecret.Type;
+
+/** What has become of a generated secret whose present value may not be that of the restored data. */
+export const SecretOutcome = Schema.Union([
+  /** `unknown`: the value of the data is not known, so the secret stays. */
+  Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown"]) }),
+  /** The secret stays until `volume` is restored to the value with this fingerprint too. */
+  Schema.Struct({ path: SecretPath, state: Schema.Literal("waiting"), volume: VolumeId, fingerprint: text(16) }),
+]);
+export type SecretOutcome = typeof SecretOutcome.Type;
+
 /** A job can have made something and still have a fault, such as that of its second hook. */
 export const Outcome = Schema.Struct({
   fault: optional(Fault),
@@ -177,6 +192,9 @@ export const Outcome = Schema.Struct({
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
   /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
+  /** From the node of a restore: the generated secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */
+  sealedSecrets: optional(listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), carriedSecretsMax)),
+  secrets: optional(listOf(SecretOutcome, carriedSecretsMax)),
 });
 export type Outcome = typeof Outcome.Type;
 

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { Sealed, SecretPath } from "./events.ts";
+import { Sealed, SecretPath, resealedFields } from "./events.ts";
 
 const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as const;
 
@@ -22,7 +22,7 @@ export const ResealSecret = defineCommand({
   type: "ResealSecret",
   roles: ["member", "operator"],
   id: SecretPath,
-  fields: { sealed: Sealed },
+  fields: resealedFields,
 });
 /** Does what is due: tells workloads of a change, or forgets a removed secret. */
 export const ReconcileSecret = defineCommand({ type: "ReconcileSecret", roles: ["member"], id: SecretPath, fields: {} });

@@ -1,15 +1,26 @@
 /** The rules of the cluster's secrets (docs/internals/workloads/secrets.md). */
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import { dueIds, type Controller } from "../../kernel/controller.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { tenants } from "../tenant/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
+import { isGenerated } from "./holders.ts";
 import { announce } from "./restart-on-change.ts";
 import { OfferSecret, ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
-import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet, type Sealed } from "./events.ts";
+import {
+  SecretAnnounced,
+  SecretForgotten,
+  SecretRemoved,
+  SecretResealed,
+  SecretSet,
+  type Sealed,
+  SecretValueKept,
+} from "./events.ts";
 import { usersOf } from "./grants.ts";
 import { owningTenant } from "./names.ts";
 import { decideOffer } from "./offer.ts";
@@ -45,9 +56,11 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     const by = tenantOf(context.actor) === undefined ? ` by ${users.slice(0, namedMax).join(", ")}${more}` : "";
     return reject("conflict", `secret ${id} is in use${by}`, "with --force it is removed anyway, and their next start fails");
   }),
-  ResealSecret.decidedBy((world, { id, sealed }) =>
-    sealedAt(world, id) === undefined ? noSecret(id) : { events: [SecretResealed.of(id, { sealed })] },
-  ),
+  ResealSecret.decidedBy((world, { id, sealed, earlier }) => {
+    if (sealedAt(world, id) === undefined) return noSecret(id);
+    if (earlier !== undefined && !supports(world, "secretsWithData")) return refuseFeature("secretsWithData");
+    return { events: [SecretResealed.of(id, { sealed, ...(earlier && { earlier }) })] };
+  }),
   ReconcileSecret.decidedBy((world, { id }, { at }) => {
     const secret = world.get(secrets, id);
     if (secret === undefined || at < (dueOf(secret.row) ?? Infinity)) return { events: [] };
@@ -69,6 +82,8 @@ export function decideSetSecret(world: World, id: string, sealed: Sealed): Decis
   const locksBackups = repositoryPasswordRefusal(world, id, sealed);
   if (locksBackups !== null) return locksBackups;
   const set = SecretSet.of(id, { sealed });
+  if (row?.sealed != null && supports(world, "secretsWithData") && isGenerated(world, id))
+    return { events: [SecretValueKept.of(id, {}), set] };
   if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
   const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
   return oldest === undefined ? tooManySecrets(tenant) : { events: [set, SecretForgotten.of(oldest.id, {})] };

@@ -1,7 +1,8 @@
 import * as Schema from "effect/Schema";
 import { parseSecretReference } from "../../config/references.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { hex, Index, listOf, matching } from "../../kernel/fields.ts";
+import { levelFor } from "../../kernel/features.ts";
+import { hex, Index, listOf, matching, Timestamp } from "../../kernel/fields.ts";
 import { Name } from "../spec/spec.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -18,9 +19,16 @@ export const SecretPath = Schema.String.check(
 export const Sealed = Schema.Struct({ keyId: hex(16, 16), data: matching(/^[A-Za-z0-9+/=]{40,88000}$/, "a sealed value") });
 export type Sealed = typeof Sealed.Type;
 
+export const earlierValuesMax = 8;
+/** A value that a generated secret had between two times. */
+const EarlierValue = Schema.Struct({ sealed: Sealed, since: Timestamp, until: Timestamp });
+export type EarlierValue = typeof EarlierValue.Type;
+/** `earlier` replaces the row's earlier values. Feature level 8. */
+export const resealedFields = { sealed: Sealed, earlier: Schema.optionalKey(listOf(EarlierValue, earlierValuesMax)) };
+
 export const SecretSet = defineEvent({ ...first, type: "SecretSet", fields: { sealed: Sealed } });
 /** The same value under another key. */
-export const SecretResealed = defineEvent({ ...first, type: "SecretResealed", fields: { sealed: Sealed } });
+export const SecretResealed = defineEvent({ ...first, type: "SecretResealed", fields: resealedFields });
 /** Its workloads have been restarted or signalled, in the order of their names: all, or those up to `upTo`. */
 export const SecretAnnounced = defineEvent({
   ...first,
@@ -47,6 +55,9 @@ export const SecretOffered = defineEvent({
   fields: { fingerprint: matching(/^[A-Za-z0-9+/=]{16}$/, "a fingerprint") },
 });
 
+/** The value that the next event replaces stays in the row, because snapshots of volumes may hold it. */
+export const SecretValueKept = defineEvent({ type: "SecretValueKept", v: 1, level: levelFor("secretsWithData"), fields: {} });
+
 export const secretEvents = [
   SecretSet,
   SecretResealed,
@@ -57,5 +68,6 @@ export const secretEvents = [
   SecretReleased,
   SecretReverted,
   SecretOffered,
+  SecretValueKept,
 ];
 export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

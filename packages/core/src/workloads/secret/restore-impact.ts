@@ -4,6 +4,7 @@ import type { SecretGrant } from "../../kernel/domain.ts";
 import type { World } from "../../kernel/world.ts";
 import { SecretRemoved } from "./events.ts";
 import { usersOf } from "./grants.ts";
+import { listHoldingVolumes } from "./holders.ts";
 import { sealedAt, secrets } from "./state.ts";
 
 export interface RevertedSecret {
@@ -12,6 +13,8 @@ export interface RevertedSecret {
   readonly removed: boolean;
   /** Such as "workload db". */
   readonly usedBy: readonly string[];
+  /** The volumes whose data may hold the present value. Absent if there are none. */
+  readonly heldBy?: readonly string[];
 }
 
 export function findRevertedSecrets(
@@ -23,6 +26,8 @@ export function findRevertedSecrets(
     if (noun !== secrets.name || sealedAt(world, name) === undefined) return [];
     const usedBy = usersOf(grants, world, name);
     const removed = events.some(({ type }) => type === SecretRemoved.type);
+    const heldBy = listHoldingVolumes(world, name);
+    if (heldBy.length > 0) return [{ name, removed, usedBy, heldBy }];
     return usedBy.length === 0 ? [] : [{ name, removed, usedBy }];
   });
 }

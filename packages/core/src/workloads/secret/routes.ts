@@ -31,6 +31,8 @@ const SecretShown = named(
     ...listed,
     /** What a change does to each running workload: restart, a signal, or none. */
     onChange: Schema.Record(Schema.String, Schema.String),
+    /** Of a generated secret: the volumes whose data may hold its value. Absent if there are none. From 0.8.0 on. */
+    heldBy: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Newest first. */
     history: Schema.Array(Change),
   }),

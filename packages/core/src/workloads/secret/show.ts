@@ -2,12 +2,14 @@
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOfPart } from "../names/resolve.ts";
 import { shownName } from "../names/words.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
+import { mayBeGenerated, listHoldingVolumes } from "./holders.ts";
 import { chooseReaction } from "./restart-on-change.ts";
 import { usersOf } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
@@ -34,7 +36,9 @@ export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretSho
     .by(workloads, "secret", secret.id)
     .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
   const onChange = Object.fromEntries(users.map((workload) => [workload.id, chooseReaction(world, workload, secret.id)]));
-  return { ...listed(reader, secret), onChange, history: secret.row.changes };
+  const holding = mayBeGenerated(world, secret.id) ? listHoldingVolumes(world, secret.id) : [];
+  const heldBy = holding.filter((id) => sees(caller, world.get(volumes, id)?.row.tenant));
+  return { ...listed(reader, secret), onChange, ...(heldBy.length > 0 && { heldBy }), history: secret.row.changes };
 }
 
 function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, changes } }: Stored<SecretRow>): SecretListed {

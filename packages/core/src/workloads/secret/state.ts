@@ -1,7 +1,7 @@
 /** A secret of the cluster: its sealed value, and who changed it when. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import type { Sealed, SecretEvent } from "./events.ts";
+import { type Sealed, type SecretEvent, type EarlierValue, earlierValuesMax } from "./events.ts";
 import { owningTenant } from "./names.ts";
 
 export interface SecretChange {
@@ -24,6 +24,8 @@ export interface SecretRow {
   readonly revertedWith?: readonly string[];
   /** The fingerprint of the value that a deployment has offered last, whether or not the secret took it. */
   readonly offered?: string;
+  /** Of a generated secret, newest first. Level 8. */
+  readonly earlier?: readonly EarlierValue[];
 }
 
 const changesMax = 50;
@@ -42,7 +44,8 @@ export const dueOf = ({ sealed, changes: [{ at }], untoldAfter }: SecretRow): nu
 export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted"> = {
   name: "secret",
   indexes: {
-    key: ({ sealed }) => (sealed === null ? [] : [sealed.keyId]),
+    key: ({ sealed, earlier = [] }) =>
+      sealed === null ? [] : [...new Set([sealed.keyId, ...earlier.map((value) => value.sealed.keyId)])],
     owner: (_row, id) => [ownerKey(owningTenant(id))],
     removed: ({ sealed }, id) => (sealed === null ? [ownerKey(owningTenant(id))] : []),
     staged: ({ staged }) => staged?.services ?? [],
@@ -52,6 +55,12 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | 
 };
 
 export const sealedAt = (world: World, path: string): Sealed | undefined => world.get(secrets, path)?.row.sealed ?? undefined;
+
+/** The value just before this time. Undefined if the row no longer has it. */
+export function findValueBefore({ sealed, changes, earlier = [] }: SecretRow, time: number): Sealed | undefined {
+  if (changes[0].at < time) return sealed ?? undefined;
+  return earlier.find(({ since, until }) => since < time && time <= until)?.sealed;
+}
 
 /** The nonce, which is a keyed hash of path and value. It tells equal values without keeping one. */
 export const fingerprintOf = ({ data }: Sealed): string => data.slice(0, 16);
@@ -65,10 +74,12 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     ...(row?.changes.slice(0, changesMax - 1) ?? []),
   ];
   const offer = row?.offered === undefined ? {} : { offered: row.offered };
+  const history = row?.earlier === undefined ? {} : { earlier: row.earlier };
   if (event.type === "SecretSet") {
     const changes = changed("set");
-    if (row?.staged?.revision !== changes[0].revision) return { sealed: event.sealed, changes, untoldAfter: "", ...offer };
-    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer };
+    if (row?.staged?.revision !== changes[0].revision)
+      return { sealed: event.sealed, changes, untoldAfter: "", ...offer, ...history };
+    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer, ...history };
   }
   if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null };
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
@@ -76,7 +87,13 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     case "SecretResealed": {
       // Another key gives the same value another fingerprint.
       const followsOffers = row.sealed !== null && row.offered === fingerprintOf(row.sealed);
-      return { ...row, sealed: event.sealed, ...(followsOffers && { offered: fingerprintOf(event.sealed) }) };
+      const values = { sealed: event.sealed, ...(event.earlier && { earlier: event.earlier }) };
+      return { ...row, ...values, ...(followsOffers && { offered: fingerprintOf(event.sealed) }) };
+    }
+    case "SecretValueKept": {
+      if (row.sealed === null) return row;
+      const value = { sealed: row.sealed, since: row.changes[0].at, until: at };
+      return { ...row, earlier: [value, ...(row.earlier ?? [])].slice(0, earlierValuesMax) };
     }
     case "SecretOffered":
       return { ...row, offered: event.fingerprint };
@@ -94,7 +111,13 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     }
     case "SecretReverted":
       if (row.staged === undefined) throw new Error(`secret ${event.id} is not staged`);
-      return { sealed: row.staged.previous, changes: changed("set"), untoldAfter: null, revertedWith: row.staged.services };
+      return {
+        sealed: row.staged.previous,
+        changes: changed("set"),
+        untoldAfter: null,
+        revertedWith: row.staged.services,
+        ...history,
+      };
     case "SecretForgotten":
       return undefined;
     default:

@@ -14,7 +14,7 @@ import { backupFaults } from "@aether/core/internal/workloads/spec/backup-rules"
 import { GiB, specOf, templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
-import { everyMinute, ordered, policy, refusal, report } from "./testing/job-market.ts";
+import { everyMinute, ordered, policy, refusal, report, ask, shown } from "./testing/job-market.ts";
 
 const root = { name: "root", path: "/", sizeBytes: GiB, driver: "qcow2" } as const;
 const data = { name: "data", path: "/data", sizeBytes: GiB, driver: "folder" } as const;
@@ -115,13 +115,24 @@ describe("a drill", () => {
 
   it.for([
     ["goes on when somebody reads the guest's files", { disk: "data" }, false],
-    ["makes way for the reading of the definition, with which a restore begins", {}, true],
+    ["on an agent of 0.7.0 makes way for the reading of the definition, with which a restore begins", {}, true],
   ] as const)("%s", async ([, part, cancelling]) => {
     const m = await running();
     await m.order("DrillVm", "pc.0");
     await m.pass(3_000);
     await m.order("RequestVolumeJob", "pc.0.root", { task: { kind: "read", from: allDisksOf("pc.0"), backup, ...part } });
     expect(drillsOf(m)[0]?.row.cancelling).toBe(cancelling);
+  });
+
+  it("goes on while somebody lists the backup's disks, who need not wait", async () => {
+    const m = await running();
+    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+    m.reportAgent("a1", { level: 8 });
+    await m.order("DrillVm", "pc.0");
+    await m.pass(3_000);
+    const reading = await ask(m, { kind: "read", from: allDisksOf("pc.0"), backup }, "pc.0.root");
+    expect(drillsOf(m)[0]?.row).toMatchObject({ state: "running", cancelling: false });
+    expect(shown(m, reading).state).toBe("running");
   });
 
   it("is refused for one volume, and its keys for anything but a QEMU machine with a repository", async () => {

@@ -2,6 +2,7 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import { ResealSecret } from "@aether/core/internal/workloads/secret/commands";
+import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secrets, type SecretRow } from "@aether/core/internal/workloads/secret/state";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { Keyring } from "./keyring.ts";
@@ -30,11 +31,16 @@ export const resealing = (world: World, from: SealingKey, to: SealingKey, limit 
   world
     .by(secrets, "key", from.id)
     .slice(0, limit)
-    .flatMap(({ id, version, row: { sealed } }: Stored<SecretRow>) => {
+    .flatMap(({ id, version, row: { sealed, earlier } }: Stored<SecretRow>) => {
       if (sealed === null) return [];
-      const value = unseal(from, id, sealed);
+      const reseal = (old: Sealed): Sealed => {
+        if (old.keyId !== from.id) return old;
+        const value = unseal(from, id, old);
+        return value === null ? { ...old, keyId: noKey } : seal(to, id, value);
+      };
       return ResealSecret.of(id, {
-        sealed: value === null ? { ...sealed, keyId: noKey } : seal(to, id, value),
+        sealed: reseal(sealed),
+        ...(earlier && { earlier: earlier.map((value) => ({ ...value, sealed: reseal(value.sealed) })) }),
         ifVersion: version,
       });
     });

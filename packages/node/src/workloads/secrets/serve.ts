@@ -4,6 +4,8 @@ import { parseSecretReference, type SecretReference } from "@aether/core/interna
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { World } from "@aether/core/internal/kernel/world";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import { carriedSecretBytesMax } from "@aether/core/internal/storage/job/limits";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
@@ -14,10 +16,11 @@ import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { ServeSecrets } from "../../cluster/agent-sessions/listener.ts";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { sharedBarrier } from "../../cluster/agent-sessions/shared-barrier.ts";
+import { type SealingKey, seal } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 
 export interface ServeParts {
-  readonly secrets: Pick<MemberSecrets, "forAgent">;
+  readonly secrets: Pick<MemberSecrets, "forAgent"> & Partial<Pick<MemberSecrets, "keyring">>;
   readonly store: { readonly world: World };
   readonly gateway: Pick<Gateway, "barrier">;
   readonly clusterId: string;
@@ -30,6 +33,7 @@ type Answer = (
   agent: AgentCertificate,
   references: readonly SecretReference[],
   staleSince?: Epoch,
+  toSeal?: readonly string[],
 ) => Promise<readonly FetchedSecret[]>;
 
 const questionMs = 5_000;
@@ -48,7 +52,8 @@ export function secretsForAgents(p: ServeParts): ServeSecrets {
       const question = await firstFrame(websocket, questionMs);
       const references = parseReferences(question);
       if (references !== null)
-        for (const one of await answer(agent, references, parseStaleSince(question))) websocket.send(JSON.stringify(one));
+        for (const one of await answer(agent, references, parseStaleSince(question), parseValuesToSeal(question)))
+          websocket.send(JSON.stringify(one));
       websocket.close();
     };
     serve().catch(() => websocket.terminate());
@@ -65,7 +70,7 @@ export function secretsForAgents(p: ServeParts): ServeSecrets {
 export function answerer({ secrets, store, gateway, clusterId, clock, known }: ServeParts): Answer {
   const barrier = sharedBarrier(systemClock, (ms) => gateway.barrier(ms));
   const asking: string[] = [];
-  const answer: Answer = async (agent, references, staleSince) => {
+  const answer: Answer = async (agent, references, staleSince, toSeal) => {
     const at = await barrier(barrierMs);
     const { world } = store;
     const isStale = typeof at !== "number";
@@ -81,6 +86,11 @@ export function answerer({ secrets, store, gateway, clusterId, clock, known }: S
     const hasExpired = !isStale && clock() >= agent.until;
     if (agent.clusterId !== clusterId || hasExpired || rowRefusal(world.get(agents, agent.name)?.row, agent) !== null)
       return outage(references, `the certificate of node ${agent.name} is outdated or revoked`);
+    if (toSeal !== undefined) {
+      const [key] = (await secrets.keyring?.()) ?? [];
+      if (key === undefined) return outage(references, "the member has no key for secrets");
+      return references.map(({ path }, position) => sealForRestore(world, agent.name, key, path, toSeal[position] ?? ""));
+    }
     const granted = new Set(secretGrants.flatMap((grant) => grant.pathsFor(world, agent.name)));
     const allowed = references.filter(({ path }) => granted.has(path));
     const values = await secrets.forAgent(allowed);
@@ -88,12 +98,28 @@ export function answerer({ secrets, store, gateway, clusterId, clock, known }: S
     const refusal = (path: string) => ({ fault: `nothing on node ${agent.name} names the secret ${path}`, isOutage: true });
     return references.map((reference) => values[allowed.indexOf(reference)] ?? refusal(reference.path));
   };
-  return async (agent, references, staleSince) => {
+  return async (agent, references, staleSince, toSeal) => {
     if (asking.length >= memberMax || asking.filter((name) => name === agent.name).length >= agentMax)
       return outage(references, "the member is busy");
     asking.push(agent.name);
-    return answer(agent, references, staleSince).finally(() => asking.splice(asking.indexOf(agent.name), 1));
+    return answer(agent, references, staleSince, toSeal).finally(() => asking.splice(asking.indexOf(agent.name), 1));
   };
+}
+
+/** A receipt is a command, and no command holds plaintext. So the node of a restore has the backup's values sealed before it reports them. */
+function sealForRestore(world: World, node: string, key: SealingKey, path: string, base64: string): FetchedSecret {
+  const restores = world.by(volumeJobs, "view", node).filter(({ row }) => row.task.kind === "restore");
+  const isOrdered = restores.some(({ row }) => row.order?.secrets?.some((secret) => secret.path === path) === true);
+  if (!isOrdered) return { fault: `nothing on node ${node} restores the secret ${path}`, isOutage: true };
+  const value = Buffer.from(base64, "base64");
+  if (value.length === 0 || value.length > carriedSecretBytesMax)
+    return { fault: `the value of ${path} is empty or too long`, isOutage: false };
+  return { value: btoa(JSON.stringify(seal(key, path, value))) };
+}
+
+function parseValuesToSeal(question: unknown): readonly string[] | undefined {
+  const { toSeal } = question as { readonly toSeal?: unknown };
+  return Array.isArray(toSeal) ? toSeal.map(String) : undefined;
 }
 
 const outage = (references: readonly SecretReference[], fault: string) => references.map(() => ({ fault, isOutage: true }));

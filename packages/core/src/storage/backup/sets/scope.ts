@@ -79,7 +79,7 @@ function volumesOfJob(world: World, { id, row }: Workload): readonly Member[] {
   return ids.flatMap((volume) => (world.get(volumes, volume)?.row.used === true ? { volume } : []));
 }
 
-function isCovered(world: World, volume: string): boolean {
+export function isCovered(world: World, volume: string): boolean {
   if (specOfVolume(world, volume)?.template.kind === "vm") return false;
   const policy = resolveBackupPolicy(world, volume);
   return policy.repository !== undefined && policy.volumes?.includes(declarationOf(world, volume)?.name ?? "") !== false;

@@ -8,6 +8,7 @@ import {
   SecretReverted,
   SecretSet,
   SecretStaged,
+  SecretValueKept,
 } from "../events.ts";
 
 export const sealedSample = (fill: string, keyId = "0123456789abcdef") => ({ keyId, data: fill.repeat(124) });
@@ -20,6 +21,7 @@ export const samples = [
   SecretReverted.of("db/password", {}),
   SecretReleased.of("db/password", {}),
   SecretOffered.of("db/password", { fingerprint: "A".repeat(16) }),
+  SecretValueKept.of("db/password", {}),
   SecretRemoved.of("db/password", {}),
   SecretForgotten.of("db/password", {}),
 ];

@@ -11,6 +11,7 @@ import { FolderContent, isFolder } from "../drivers/folder-content.ts";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { exclusionWords, literalPattern } from "./exclusions.ts";
+import { packSecrets } from "./generated-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
@@ -176,6 +177,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   ]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.
   const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
+  const secrets = await packSecrets(job, restic);
   let summary = parseMessage("");
   const onLine = (line: string): void => {
     const message = parseMessage(line);
@@ -190,7 +192,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   }
   job.say({ step: "backing up" });
   await restic
-    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...options, ...words], {
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...secrets, ...options, ...words], {
       through,
       onLine,
       onErrorLine: omissions.take,

@@ -3,6 +3,7 @@ import type { CaptureStep, Outcome, Progress } from "@aether/core/internal/stora
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { AgentFolder } from "../../folder.ts";
 import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
+import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import type { DataNotes } from "../drivers/data-notes.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
@@ -46,6 +47,7 @@ export interface Job extends Instances, VolumeAccess {
   readonly restic: (signal?: AbortSignal) => Promise<Restic>;
   /** The value of a reference to a secret. */
   readonly secret: (reference: string) => Promise<string>;
+  readonly fetchSecrets?: FetchSecrets;
   /** A task that has the volume. */
   readonly writer: () => Task | undefined;
   /** All of them. Only an application's volume has several. */

@@ -83,12 +83,14 @@ export class VolumeJobs {
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const { runner } of this.#runners.values()) runner.close();
-    await Promise.all(this.#last.values());
+    await Promise.all(Array.from(this.#runners.values(), ({ done }) => done));
   }
 
   #begin(id: string, order: JobOrder): void {
     const runner = new JobRunner(this.#ports, id, order, this.#records.get(id) ?? null);
-    const volumes = [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
+    // A job that only reads the repository touches no volume, so it may run beside a drill.
+    const isReading = order.task.kind === "list" || order.task.kind === "read";
+    const volumes = isReading ? [] : [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
     const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
       .then(() => runner.run(this.#slots))
       .finally(() => volumes.forEach((volume) => this.#last.get(volume) === done && this.#last.delete(volume)));

@@ -11,6 +11,7 @@ import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { findEntry, withLastArgument } from "./backup-files.ts";
 import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
+import { unpackSecrets } from "./generated-secrets.ts";
 import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, type Job } from "./job.ts";
@@ -28,7 +29,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   // Refuse another tenant's leftover data here: if the swap failed, the volume would start with it.
   if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, isStandalone(volume));
   const source =
-    root === undefined
+    root === undefined || job.order.secrets !== undefined
       ? await findBackup(job, await job.restic(), from, backup)
       : { id: backup, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
@@ -42,6 +43,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
       if (disk === undefined) throw new Error(`the backup has no disk ${from}`);
       await restoreDisk({ restic, backup: source.id, signal }, disk, stage);
     });
+    await unpackSecrets(job, source);
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();

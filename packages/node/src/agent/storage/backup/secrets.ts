@@ -20,9 +20,15 @@ export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: S
   const [reference] = referencesIn([text], tenant);
   if (reference === undefined || fetchSecrets === undefined || hasSecretFile(dataDir, reference))
     return withSecrets(text, tenant, secretsIn(dataDir));
+  const value = await askMembers(() => fetchSecrets([referenceText(reference)]), signal, unreadableSecretFault(text));
+  return withSecrets(text, tenant, () => value);
+}
+
+/** The answer to a question about one secret. `failure` begins the message of the error. */
+export async function askMembers(ask: () => ReturnType<FetchSecrets>, signal: AbortSignal, failure: string): Promise<Buffer> {
   for (const until = performance.now() + outageMs; ; await sleep(retryMs, undefined, { signal })) {
-    const [answer = { fault: "no answer", isOutage: true }] = await fetchSecrets([referenceText(reference)]);
-    if ("value" in answer) return withSecrets(text, tenant, () => Buffer.from(answer.value, "base64"));
-    if (!isOutage(answer) || performance.now() > until) throw new Error(`${unreadableSecretFault(text)}: ${answer.fault}`);
+    const [answer = { fault: "no answer", isOutage: true }] = await ask();
+    if ("value" in answer) return Buffer.from(answer.value, "base64");
+    if (!isOutage(answer) || performance.now() > until) throw new Error(`${failure}: ${answer.fault}`);
   }
 }

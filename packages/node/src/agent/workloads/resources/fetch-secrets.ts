@@ -5,8 +5,11 @@ import { agentSecretsPath, fetchedMax, type FetchedSecret } from "@aether/core/i
 import { dialStream, makeDial } from "../../link/dial.ts";
 import type { AgentIdentity } from "../../ports.ts";
 
-/** Takes `path@version#field`, and gives one answer for each. It never rejects. */
-export type FetchSecrets = (references: readonly string[]) => Promise<readonly FetchedSecret[]>;
+/**
+ * Takes `path@version#field`, and gives one answer for each. It never rejects. With `toSeal`, a value in Base64 for each path, the answers are
+ * those values as the members store them. Only a restore asks so, from feature level 8 on.
+ */
+export type FetchSecrets = (references: readonly string[], toSeal?: readonly string[]) => Promise<readonly FetchedSecret[]>;
 
 interface Connected {
   readonly session: { readonly member: string | null };
@@ -25,12 +28,16 @@ export const isOutage = (answer: FetchedSecret): answer is Extract<FetchedSecret
  */
 export function secretFetcher(key: string, agent: () => Connected, staleSince?: () => Epoch): FetchSecrets {
   const dial = makeDial(key);
-  const ask = async (address: string, references: readonly string[]): Promise<readonly FetchedSecret[]> => {
+  const ask = async (
+    address: string,
+    references: readonly string[],
+    toSeal?: readonly string[],
+  ): Promise<readonly FetchedSecret[]> => {
     const websocket = await dialStream(dial, address, agent().access, agentSecretsPath);
     try {
       const frames = on(websocket, "message", { signal: AbortSignal.timeout(answerMs), close: ["close"] });
       websocket.resume();
-      websocket.send(JSON.stringify({ references, staleSince: staleSince?.() }));
+      websocket.send(JSON.stringify({ references, toSeal, staleSince: staleSince?.() }));
       const answers: FetchedSecret[] = [];
       for await (const [frame] of frames)
         if (answers.push(JSON.parse(String(frame)) as FetchedSecret) === references.length) return answers;
@@ -41,12 +48,12 @@ export function secretFetcher(key: string, agent: () => Connected, staleSince?: 
     }
     throw new Error(`member ${address} did not answer`);
   };
-  const fetch: FetchSecrets = async (references) => {
+  const fetch: FetchSecrets = async (references, toSeal) => {
     const failed = ({ message }: { readonly message: string }) => references.map(() => ({ fault: message, isOutage: true }));
     const { session, access } = agent();
     const began = performance.now();
     if (staleSince !== undefined) {
-      const asked = access.addresses.map((address) => ask(address, references));
+      const asked = access.addresses.map((address) => ask(address, references, toSeal));
       const whole = asked.map((answers) =>
         answers.then((all) => (all.some(isOutage) ? Promise.reject(new Error("outage")) : all)),
       );
@@ -54,17 +61,19 @@ export function secretFetcher(key: string, agent: () => Connected, staleSince?: 
       return Promise.any(whole).catch(() => Promise.any(asked).catch(() => failed({ message: noMember })));
     }
     if (session.member === null) return failed({ message: noMember });
-    const first = await ask(session.member, references).catch(failed);
+    const first = await ask(session.member, references, toSeal).catch(failed);
     const others = access.addresses.filter((address) => address !== session.member);
     const other = others[Math.floor(Math.random() * others.length)];
     if (other === undefined || !first.some(isOutage) || performance.now() - began > answerMs / 3) return first;
-    const second = await ask(other, references).catch(failed);
+    const second = await ask(other, references, toSeal).catch(failed);
     return second.some(isOutage) ? first : second;
   };
-  return async (references) => {
+  return async (references, toSeal) => {
     const answers: FetchedSecret[] = [];
-    while (answers.length < references.length)
-      answers.push(...(await fetch(references.slice(answers.length, answers.length + fetchedMax))));
+    while (answers.length < references.length) {
+      const end = answers.length + fetchedMax;
+      answers.push(...(await fetch(references.slice(answers.length, end), toSeal?.slice(answers.length, end))));
+    }
     return answers;
   };
 }

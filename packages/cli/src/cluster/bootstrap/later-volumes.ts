@@ -1,0 +1,106 @@
+/**
+ * A volume may have got its first data, and its first backup, after the cluster's backup was made. The cluster's backup then has no record of
+ * that data, and a new cluster would start the instance empty. Only a node can read the repository, so a bootstrap takes two steps:
+ *
+ * 1. It restores each such volume as a used one on a node that does not exist. So the instance waits, also if the bootstrap is interrupted.
+ * 2. When the nodes are ready, it gives up those of which the repository has no backup.
+ */
+import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { services } from "@aether/core/internal/delivery/application/state";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
+import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { isReader, isShared, volumeIdOf, storageOf } from "@aether/core/internal/workloads/spec/storage";
+import type { Desired } from "@aether/core/internal/workloads/workload/restore";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import * as Schema from "effect/Schema";
+import { type Api, clientOf, once } from "../../base/context/api.ts";
+import { orNull } from "../../base/placement/read.ts";
+import { readVolume } from "../../base/placement/volumes.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { requestJob } from "../../storage/volume/backup-api.ts";
+
+const placeholderNode = "old-cluster";
+const listingMs = 60_000;
+
+/** The things with a record for each such volume, and the ids of these volumes. */
+export function holdLaterVolumes(things: readonly WantedThing[]): { things: readonly WantedThing[]; held: readonly string[] } {
+  const byNoun = Map.groupBy(things, ({ noun }) => noun);
+  const read = <Row>({ name }: { readonly name: string }) =>
+    new Map(byNoun.get(name)?.map(({ id, wanted }) => [id, Object(wanted) as Partial<Row>]));
+  const records = read<VolumeRow>(volumes);
+  const owners = read<{ application: string; release: unknown }>(services);
+  const survivors = [...read<{ duty: string }>(agents)].flatMap(([id, agent]) =>
+    isBoundAgent(id, agent) || agent.duty === "gone" ? [] : id,
+  );
+
+  const held = new Map<string, WantedThing>();
+  for (const [name, { spec, state }] of read<Desired>(workloads)) {
+    if (state === "removed" || spec?.backup?.repository === undefined || !Schema.is(WorkloadSpec)(spec)) continue;
+    const owner = owners.get(spec.service ?? "");
+    // A service without a release starts nothing, and its next deployment must not wait.
+    if (owner?.release === null) continue;
+    for (const { id, record } of listBackedUpVolumes(name, spec, owner?.application ?? spec.application)) {
+      const known = records.get(id);
+      // An agent that follows the new cluster may have newer data than any backup, which a restore would replace unseen.
+      const mayHaveSurvived = known === undefined ? survivors.length > 0 : survivors.includes(known.node ?? "");
+      if (known?.used === true || mayHaveSurvived) continue;
+      held.set(id, { noun: volumes.name, id, wanted: { ...(known ?? record), node: placeholderNode, used: true } });
+    }
+  }
+  const others = things.filter(({ noun, id }) => noun !== volumes.name || !held.has(id));
+  return { things: [...others, ...held.values()], held: [...held.keys()] };
+}
+
+/** The ids of a daemon's volumes have the names of nodes, so they cannot be told from its spec. Shared storage outlives the cluster. */
+function listBackedUpVolumes(workload: string, spec: WorkloadSpec, application: string | undefined) {
+  const slots = Array.from({ length: spec.type === "daemon" ? 0 : spec.replicas }, (_, slot) => String(slot));
+  const local = spec.template.volumes.filter(
+    (entry) => !isReader(entry) && !isShared(entry.driver) && entry.volume === undefined,
+  );
+  return local.flatMap((entry) => {
+    if (spec.backup?.volumes?.includes(entry.name) === false) return [];
+    const names = entry.ofApplication && application !== undefined && { keptFor: application, shortName: entry.name };
+    const record = { ...storageOf(entry), sizeBytes: entry.sizeBytes, tenant: spec.tenant ?? null, ...names };
+    return slots.map((slot) => ({ id: volumeIdOf(workload, slot, entry), record }));
+  });
+}
+
+/** Returns what is left to do for the volumes that stay held. */
+export async function releaseLaterVolumes(api: Api, held: readonly string[]): Promise<readonly LooseEnd[]> {
+  const ends = await Promise.all(held.map((id) => releaseVolume(api, id)));
+  return ends.flat();
+}
+
+async function releaseVolume(api: Api, id: string): Promise<readonly LooseEnd[]> {
+  // An earlier run has given the volume up, or a person has restored it.
+  const isHeld = async () => (await readVolume(api, id))?.node === placeholderNode;
+  if (!(await isHeld())) return [];
+  const backups = await orNull(countBackups(api, id));
+  if (backups === 0) {
+    if (await isHeld()) await clientOf(api).workloads.deleteVolume(id, once({}));
+    return [];
+  }
+  const restore = { what: `the data that volume ${id} got after this backup`, command: `aether volume restore ${id}` };
+  if (backups !== null) return [restore];
+  return [
+    restore,
+    { what: `no node has read the repository of ${id}; if it has no backup, start empty`, command: `aether volume remove ${id}` },
+  ];
+}
+
+/** Null if the job has failed, or no node can take it. */
+async function countBackups(api: Api, volume: string): Promise<number | null> {
+  const job = await requestJob(api, volume, { kind: "list", from: volume });
+  const listed = await orNull(
+    waitFor({ what: `job ${job} has ended`, withinMs: listingMs, everyMs: 500 }, async () => {
+      const shown = await clientOf(api).volumeBackups.job(job);
+      return shown.endedAt === null ? { waiting: shown.state } : { ready: shown };
+    }),
+  );
+  if (listed === null) await clientOf(api).volumeBackups.cancel(job, once({}));
+  return listed?.state === "succeeded" ? (listed.outcome.backups?.length ?? null) : null;
+}

@@ -1,0 +1,154 @@
+/**
+ * Each kind of restore gives back an application that works when the command ends. Its database keeps its first password in its volume,
+ * and the web service logs in with the present one. The tests build on each other.
+ */
+import { execFileSync } from "node:child_process";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { destroyAndKeepSecret, patiently } from "../../journey/testing/lost-cluster.ts";
+import { Operator } from "../../testing/operator.ts";
+
+const operator = new Operator(
+  "working",
+  '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[members]\nagents = true\nentrances = true\n',
+);
+const at = (name: string): string => join(operator.folder, name);
+
+const database = `const fs = require("fs");
+if (!fs.existsSync("data/password")) fs.writeFileSync("data/password", process.env.PASSWORD);
+require("http").createServer((request, response) => {
+  response.end(request.url === "/" + fs.readFileSync("data/password") ? "welcome " + request.url.slice(1) : "wrong password");
+}).listen(process.env.PORT, process.env.AETHER_HOST);`;
+const web = `require("http").createServer(async (request, response) => {
+  response.end(await fetch(process.env.DB + "/" + process.env.PASSWORD).then((answer) => answer.text(), String));
+}).listen(process.env.PORT, process.env.AETHER_HOST);`;
+
+const blueprint = (): string => `name = "shop"
+generated_secrets = ["\${env:app.name}/db"]
+shared = ["secret:backup/password", "repository:${at("repository")}"]
+deployment = { healthy_for = "0s", observe = "0s" }
+backup = { repository = "${at("repository")}", password = "\${secrets:backup/password}" }
+[[services]]
+name = "db"
+command = ${JSON.stringify(["node", "-e", database])}
+cpu = 0.1
+ports = [{ name = "http", protocol = "http" }]
+health = { path = "/", interval = "1s", timeout = "20s", failures = 30 }
+volumes = [{ name = "data", path = "data", size = "1MiB" }]
+environment = { PASSWORD = "\${secrets:\${env:app.name}/db}" }
+[[services]]
+name = "web"
+command = ${JSON.stringify(["node", "-e", web])}
+instances = 1
+cpu = 0.1
+uses = ["db"]
+health = { path = "/", interval = "1s", timeout = "20s", failures = 30 }
+routes = [{ host = "*", path = "/\${env:app.name}" }]
+environment = { DB = "http://\${services:db}", PASSWORD = "\${secrets:\${env:app.name}/db}" }
+`;
+
+const job = (name: string): string => `name = "${name}"
+type = "job"
+schedule = "0 0 29 2 *"
+command = ["touch", "data/report"]
+volumes = [{ name = "data", path = "data", size = "1MiB" }]
+backup = { repository = "${at("repository")}", password = "\${secrets:backup/password}" }
+`;
+
+async function aether(line: string): Promise<string> {
+  const { stdout, stderr } = await operator.succeed(...line.split(" "));
+  return stdout + stderr;
+}
+
+const backUpCluster = async (): Promise<string> => (await operator.json<{ commit: string }>("backup", "create")).commit;
+
+let entrance = "";
+
+async function bootstrap(flags = ""): Promise<string> {
+  const printed = await aether(`cluster bootstrap ${operator.file}${flags}`);
+  entrance = /entrances: (\S+)/.exec(printed)?.[1] ?? expect.unreachable(printed);
+  return printed;
+}
+
+const visit = async (application: string): Promise<string> => (await fetch(`${entrance}/${application}`)).text();
+
+describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 }, () => {
+  let withoutShop = "";
+  let welcome = "";
+  let secretLine = "";
+  let beforeFirstRun = "";
+
+  beforeAll(async () => {
+    const files = { password: "pa55word", "shop.toml": blueprint(), "ran.toml": job("ran"), "idle.toml": job("idle") };
+    for (const [name, text] of Object.entries(files)) writeFileSync(at(name), text);
+    makeQuickRepository(at("repository"), files.password);
+    await bootstrap();
+    await aether(`secret set backup/password @${at("password")}`);
+    withoutShop = await backUpCluster();
+    await aether(`deploy ${at("shop.toml")}`);
+    welcome = await visit("shop");
+    expect(welcome).toMatch(/^welcome \w{32}$/);
+    await aether("app backup create shop");
+  }, 200_000);
+  afterAll(() => operator.dispose());
+
+  it("of another copy's volume brings that copy's password, and an undo takes it back", async () => {
+    await aether(`deploy ${at("shop.toml")} --name stage`);
+    await expect.poll(() => visit("stage"), patiently).toContain("welcome");
+    const own = await visit("stage");
+    const printed = await aether("volume restore stage/db.0.data --from-volume shop/db.0.data --yes");
+    expect(await visit("stage")).toBe(welcome);
+    expect(printed).toContain("the secret stage/db has the value of the restored data now");
+    await aether("app restore stage --undo --yes");
+    expect(await visit("stage")).toBe(own);
+  });
+
+  it("shows the password neither in the log nor among restic's arguments", async () => {
+    const env = { ...process.env, RESTIC_PASSWORD: "pa55word" };
+    const listing = execFileSync("restic", ["-r", at("repository"), "--no-cache", "--no-lock", "snapshots", "--json"], { env });
+    const tag = /"secrets=([\w-]+)"/.exec(String(listing))?.[1] ?? expect.unreachable(String(listing));
+    const { stdout: events } = await operator.succeed("events", "--from-index", "1", "-o", "json");
+    expect(events).toContain("SecretValueKept");
+    const password = welcome.slice("welcome ".length);
+    for (const form of [password, btoa(password)]) expect(events + Buffer.from(tag, "base64url").toString()).not.toContain(form);
+  });
+
+  it("of the cluster to a time before the application keeps the volume with its password, and only warns a script", async () => {
+    const printed = await aether(`backup restore ${withoutShop} --yes`);
+    expect(printed).toMatch(/warning: volume \S*db.0.data is left unused/);
+    expect(printed).toContain("= secret shop/db stays as it is");
+    await aether(`deploy ${at("shop.toml")}`);
+    await expect.poll(() => visit("shop"), patiently).toBe(welcome);
+  });
+
+  it("of the application in a cluster with another cluster secret brings the password", async () => {
+    await aether(`apply ${at("ran.toml")} ${at("idle.toml")} --yes`);
+    beforeFirstRun = await backUpCluster();
+    await aether("workload restart ran");
+    await expect.poll(async () => (await operator.run("volume", "backup", "create", "ran.0.data")).code, patiently).toBe(0);
+    await aether(`backup download ${at("copy.git")}`);
+    secretLine = await destroyAndKeepSecret(operator);
+
+    await bootstrap();
+    await aether(`secret set backup/password @${at("password")}`);
+    await aether(`deploy ${at("shop.toml")}`);
+    expect(await aether("app restore shop --yes")).not.toContain("warning");
+    expect(await visit("shop")).toBe(welcome);
+  });
+
+  it("into a rebuilt cluster says what is down, and holds a volume that got its data after the cluster's backup", async () => {
+    await destroyAndKeepSecret(operator);
+    appendFileSync(operator.file, `[security]\n${secretLine}\n`);
+    const printed = await bootstrap(` --from-backup ${at("copy.git")}@${beforeFirstRun}`);
+    expect(printed).toMatch(/still down:\n +shop\/db: the data of volume db.0.data is missing/);
+    expect(printed).toContain("aether volume restore ran.0.data");
+    expect(printed).not.toContain("idle.0.data");
+    expect(await aether("app restore shop --yes")).not.toContain("present data");
+    expect(await visit("shop")).toBe(welcome);
+    await aether("volume restore ran.0.data --yes");
+    expect(await aether("volume list")).not.toContain("old-cluster");
+  });
+});

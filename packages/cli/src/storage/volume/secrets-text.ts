@@ -1,0 +1,30 @@
+/** What a restore says about the generated secrets that go with its data. */
+import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
+import type { Outcome, SecretOutcome } from "@aether/core/internal/storage/job/shapes";
+
+export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[]): string {
+  const paths = new Set(plans.flatMap((plan) => plan?.secrets ?? []));
+  return Array.from(
+    paths,
+    (path) => `the generated secret ${path} goes with the data; if its value changes, its users restart\n`,
+  ).join("");
+}
+
+/** Of the jobs that restore several volumes, only the last one sets the secret. */
+export function formatRestoredSecrets(outcomes: readonly Outcome[]): string {
+  const all = outcomes.flatMap(({ secrets = [] }) => secrets);
+  const restored = all.filter(({ state }) => state === "restored");
+  const lastOfEach = new Map([...all, ...restored].map((secret) => [secret.path, secret]));
+  return Array.from(lastOfEach.values(), formatSecret).join("");
+}
+
+function formatSecret(secret: SecretOutcome): string {
+  const { path } = secret;
+  if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
+  if (secret.state === "waiting")
+    return (
+      `warning: the restored data has another value of the secret ${path}, which stays because ${secret.volume} holds it too; ` +
+      `restore that volume from the same source: aether volume restore ${secret.volume}\n`
+    );
+  return `warning: the restored data came without its value of the secret ${path}; if that value was another: aether secret set ${path} -\n`;
+}

@@ -1,0 +1,132 @@
+/**
+ * Says why a service or a workload does not serve as declared. Every restore ends by asking here.
+ *
+ * The checks follow the way from the data to the visitor: secrets, volumes, instances, the release, and the entrances. A change that is ordered
+ * and has not begun counts too, because the instances that it will stop are still ready.
+ */
+import { agents } from "../../cluster/agent/state.ts";
+import { isSettled } from "../../cluster/generation/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { summariseWorkload } from "../../scheduling/workload/show.ts";
+import { isDataGone } from "../../storage/backup/gone-data.ts";
+import { scopeOfVolume } from "../../storage/backup/sets/scope.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
+import { volumesOfWorkload, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
+import { secrets } from "../../workloads/secret/state.ts";
+import { secretPathsOf } from "../../workloads/spec/secrets.ts";
+import { workloads, wantsInstances } from "../../workloads/workload/state.ts";
+import { findServiceFailure } from "../application/failure.ts";
+import { computeSides, type Side } from "../application/sides.ts";
+import { services, type Service, endsUpStopped } from "../application/state.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import { entrances } from "../ingress/state.ts";
+import { routeAddresses } from "../routing/addresses.ts";
+import { entrancesBehind } from "../routing/confirmation.ts";
+import { routings } from "../routing/state.ts";
+
+interface Cause {
+  readonly why: string;
+  /** `starting` ends by itself, and `failing` may. `lasting` needs a person. So does `blocked`, in which the instances cannot even start. */
+  readonly outlook: "starting" | "failing" | "lasting" | "blocked";
+  readonly command?: string;
+}
+
+export interface Outage extends Required<Cause> {
+  readonly id: string;
+  /** As people write it. */
+  readonly name: string;
+  readonly application: string | null;
+}
+
+/** `id` is that of a service or a workload. A release counts through its service. */
+export function findOutage(world: World, id: string, now: number): Outage | undefined {
+  const service = world.get(services, id);
+  const workload = world.get(workloads, id);
+  let cause: Cause | undefined;
+  if (service !== undefined) cause = checkService(world, service, now);
+  else if (workload !== undefined && workload.row.spec.service === undefined) cause = checkWorkload(world, workload, now);
+  if (cause === undefined) return undefined;
+  const name = fullNameOf(world, id);
+  return { id, name, application: service?.row.application ?? null, command: `aether why ${name}`, ...cause };
+}
+
+/** Whether a restore of the volume can interrupt the service or workload. */
+export function isAffectedBy(world: World, id: string, volume: string): boolean {
+  const application = scopeOfVolume(world, volume)?.application;
+  if (application === undefined) return workloadsOfVolume(world, volume).includes(id);
+  return world.get(services, id)?.row.application === application;
+}
+
+const starting = (why: string): Cause => ({ why, outlook: "starting" });
+
+function checkService(world: World, service: Service, now: number): Cause | undefined {
+  const { id, row } = service;
+  if (row.removing) return starting("it is being removed");
+  if (endsUpStopped(row) || row.total === 0) return undefined;
+  if (row.restored !== null) return starting("it returns to the restored release");
+  const { running } = computeSides(world, service);
+  for (const side of running) {
+    const cause = checkSide(world, side, now);
+    if (cause !== undefined) return cause;
+  }
+  const open = deploymentsOf(world, id, "open");
+  const returning = open.find((each) => each.row.cause === "restore" || each.row.state === "rolling-back");
+  if (returning !== undefined) {
+    const outlook = returning.row.waiting === null ? "starting" : "lasting";
+    return {
+      why: `deployment ${returning.id} is ${returning.row.state}`,
+      outlook,
+      command: `aether app status ${returning.id}`,
+    };
+  }
+  const [first] = running;
+  if (first !== undefined) return checkRoutes(world, id, first) ?? checkRestoredRelease(world, id);
+  return open.length > 0
+    ? starting("its first deployment waits")
+    : { why: "it has no release", outlook: "lasting", command: "aether deploy" };
+}
+
+function checkSide(world: World, side: Side, now: number): Cause | undefined {
+  const workload = world.get(workloads, side.workload);
+  const cause = workload && checkWorkload(world, workload, now);
+  if (cause === undefined)
+    return side.ready.length < side.size ? starting(`${side.ready.length} of ${side.size} ready`) : undefined;
+  const failure = cause.outlook === "blocked" ? undefined : findServiceFailure(world, [side]);
+  return failure === undefined ? cause : { why: failure.reason, outlook: "failing" };
+}
+
+function checkWorkload(world: World, workload: Workload, now: number): Cause | undefined {
+  const { type, template, tenant } = workload.row.spec;
+  if (type === "job" || !wantsInstances(workload.row)) return undefined;
+  const changed = secretPathsOf(template, tenant).find((path) => world.get(secrets, path)?.row.untoldAfter != null);
+  if (changed !== undefined) return starting(`its secret ${changed} has just changed`);
+  const { state, ready, desired, waiting } = summariseWorkload(world, workload, now);
+  if (["running", "succeeded", "stopping", "stopped"].includes(state)) return undefined;
+
+  const gone = volumesOfWorkload(world, workload.id).find((volume) => isDataGone(world, volume));
+  if (gone !== undefined)
+    return { why: `the data of volume ${gone.id} is missing`, outlook: "blocked", command: `aether volume show ${gone.id}` };
+  if (!isSettled(world) || world.count(agents) === 0)
+    return { why: "no agent has joined, or not all have reported", outlook: "blocked", command: "aether node list" };
+  const details = [`${state}, ${ready} of ${desired} ready`, ...(waiting?.reasons.map(({ text }) => text) ?? [])];
+  return { why: details.join("; "), outlook: state === "starting" ? "starting" : "failing" };
+}
+
+function checkRoutes(world: World, service: string, { release, ready }: Side): Cause | undefined {
+  if (release.routes.length === 0 || ready.length === 0) return undefined;
+  if (world.count(entrances) === 0)
+    return { why: "no node is an entrance", outlook: "lasting", command: "aether ingress open NODE" };
+  if (routeAddresses(world, release.routes).length === 0)
+    return { why: "no entrance serves", outlook: "failing", command: "aether ingress list" };
+  const routed = world.get(routings, service)?.row.routing.sides.flatMap(({ instances }) => instances) ?? [];
+  const isRouted = routed.some((instance) => ready.some(({ id }) => id === instance.id));
+  return isRouted && entrancesBehind(world, service).length === 0 ? undefined : starting("not all entrances lead to it yet");
+}
+
+function checkRestoredRelease(world: World, service: string): Cause | undefined {
+  const [newest] = deploymentsOf(world, service);
+  if (newest?.row.cause !== "restore" || newest.row.state !== "rolled-back") return undefined;
+  const why = `another release serves, because the restored one was rolled back: ${newest.row.reason}`;
+  return { why, outlook: "lasting", command: `aether app status ${newest.id}` };
+}

@@ -1,0 +1,115 @@
+/**
+ * Generated secrets go with the data of the volumes that hold them (docs/internals/workloads/secrets.md#secrets-and-data).
+ *
+ * A backup has the values of its time. For a snapshot, and so for an undo, the secret's own row has them. The entry that ends a restore sets
+ * the secret, so no instance starts on the restored data with another value.
+ *
+ * Invariant: a secret changes only when all volumes that hold it have come back with the same value. So the restore of one replica, or of a
+ * copy that shares the secret, locks nobody out of the other volumes.
+ */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { shortNameOf } from "../../workloads/names/names.ts";
+import { decideSetSecret } from "../../workloads/secret/decide.ts";
+import type { Sealed } from "../../workloads/secret/events.ts";
+import { listGeneratedSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
+import { sealedAt, secrets, type SecretRow, findValueBefore, fingerprintOf } from "../../workloads/secret/state.ts";
+import { referencesIn } from "../../workloads/spec/secrets.ts";
+import { entryFor } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import type { Terms } from "../job/events.ts";
+import { carriedSecretsMax } from "../job/limits.ts";
+import type { Outcome, SecretOutcome } from "../job/shapes.ts";
+import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
+import { scopeOfVolume, isCovered } from "./sets/scope.ts";
+import { listSnapshots } from "./target.ts";
+
+interface RestoredSecret {
+  readonly outcome: SecretOutcome;
+  readonly events: readonly DomainEvent[];
+}
+
+/** The paths of the generated secrets that the volume holds. */
+export function listHeldSecrets(world: World, volume: string): readonly string[] {
+  const application = scopeOfVolume(world, volume)?.application;
+  if (application === undefined || !supports(world, "secretsWithData")) return [];
+  const isHeld = (path: string): boolean =>
+    listHolders(world, path).some(({ id, row }) => entryFor(id, row.spec.template.volumes, volume) !== undefined);
+  return listGeneratedSecrets(world, application)
+    .filter((path) => sealedAt(world, path) !== undefined && isHeld(path))
+    .slice(0, carriedSecretsMax);
+}
+
+export function secretTerms(world: World, { volume, task, vm }: VolumeJobRow, node: string): Pick<Terms, "secrets"> {
+  const carriesSecrets = vm === undefined && ["backup", "restore"].includes(task.kind) && !isPartial(task);
+  const paths = carriesSecrets && agentSupports(world, node, "secretsWithData") ? listHeldSecrets(world, volume) : [];
+  return paths.length === 0 ? {} : { secrets: paths.map((path) => ({ path, use: describeUse(world, path) })) };
+}
+
+/** The first place that names the secret: a service, its variable or file, and the position among the secrets there. */
+function describeUse(world: World, path: string): string {
+  const users = world.by(workloads, "secret", path).filter(({ row }) => !isRemoved(row.wanted));
+  // The holders come first, because a copy of the application may have other clients.
+  for (const { id, row } of [...listHolders(world, path), ...users]) {
+    const { template, tenant, service = id } = row.spec;
+    const files = template.files.map((file) => [file.path, file.content] as const);
+    for (const [place, text] of [...Object.entries(template.environment), ...files]) {
+      const position = referencesIn([text], tenant).findIndex((reference) => reference.path === path);
+      if (position !== -1) return `${shortNameOf(world, service)} ${place.slice(-128).toWellFormed()} ${position}`;
+    }
+  }
+  return path;
+}
+
+/** For the entry that ends a job: the outcome to store in place of the node's, and the changes of secrets. */
+export function restoreSecrets(world: World, job: VolumeJobRow, reported: Outcome) {
+  const { sealedSecrets: _sealedSecrets, secrets: _secrets, ...outcome } = reported;
+  const isRestored = job.state === "swapping" && outcome.fault === undefined && bringsEarlierData(job);
+  const paths = isRestored ? listHeldSecrets(world, job.volume) : [];
+  const restored = paths.flatMap((path) => restoreSecret(world, job, path, reported) ?? []);
+  return {
+    outcome: { ...outcome, ...(restored.length > 0 && { secrets: restored.map((each) => each.outcome) }) },
+    events: restored.flatMap(({ events }) => events),
+  };
+}
+
+const bringsEarlierData = ({ task }: VolumeJobRow): boolean => ["restore", "rollback"].includes(task.kind) && !isPartial(task);
+
+/** Undefined if the secret has the data's value already. */
+function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: Outcome): RestoredSecret | undefined {
+  const secret = world.get(secrets, path)?.row;
+  if (secret?.sealed == null) return undefined;
+  const unknown: RestoredSecret = { outcome: { path, state: "unknown" }, events: [] };
+  const value = findValueOfSnapshot(world, job, secret) ?? reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
+  // The cluster secret may have been rotated during the job, and the members could then not open the value.
+  if (value?.keyId !== secret.sealed.keyId) return unknown;
+  const fingerprint = fingerprintOf(value);
+  if (fingerprint === fingerprintOf(secret.sealed)) return undefined;
+
+  // No restore can bring back a volume that has no backups, so the secret does not wait for one.
+  const others = listHoldingVolumes(world, path).filter(
+    (id) => !replacedBy(job).includes(id) && (isCovered(world, id) || !isCovered(world, job.volume)),
+  );
+  const volume = others.find((id) => !awaitsValue(world, id, secret, fingerprint));
+  if (volume !== undefined) return { outcome: { path, state: "waiting", volume, fingerprint }, events: [] };
+  const decision = decideSetSecret(world, path, value);
+  return "rejected" in decision ? unknown : { outcome: { path, state: "restored" }, events: decision.events };
+}
+
+function findValueOfSnapshot(world: World, { volume, task }: VolumeJobRow, secret: SecretRow): Sealed | undefined {
+  if (task.kind !== "rollback") return undefined;
+  const snapshot = listSnapshots(world, volume).find(({ name }) => name === task.name);
+  return snapshot && findValueBefore(secret, snapshot.at);
+}
+
+/** Whether the volume's last restore has brought this value, and the secret has not changed since. */
+function awaitsValue(world: World, volume: string, { changes }: SecretRow, fingerprint: string): boolean {
+  const [last] = world
+    .by(volumeJobs, "volume", volume)
+    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded" && (row.endedAt ?? 0) >= changes[0].at)
+    .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
+  return last?.row.outcome.secrets?.some((each) => each.state === "waiting" && each.fingerprint === fingerprint) === true;
+}

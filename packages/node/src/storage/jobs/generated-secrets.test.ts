@@ -1,0 +1,201 @@
+/** Generated secrets stay with their data. The controllers are real, and the nodes report what the test says. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { findOutage } from "@aether/core/internal/delivery/outage/find";
+import { registry } from "@aether/core/internal/registry";
+import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { memberOf, clusterId } from "@aether/core/internal/testing/rules-bench";
+import { listHoldingVolumes } from "@aether/core/internal/workloads/secret/holders";
+import { sealedAt, countSealedBy } from "@aether/core/internal/workloads/secret/state";
+import { describe, expect, it } from "vitest";
+import { Site } from "../../delivery/deployments/testing/site.ts";
+import { resealing } from "../../workloads/secrets/reseal.ts";
+import { seal, unseal, deriveSealingKey } from "../../workloads/secrets/seal.ts";
+import { answerer } from "../../workloads/secrets/serve.ts";
+import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
+import { ask, report, shown } from "./testing/job-market.ts";
+
+const blueprint = (instances = 1) => `
+[backup]
+repository = "/backups"
+password = "\${secrets:restic}"
+[[volumes]]
+name = "uploads"
+size = "1GiB"
+[[services]]
+name = "db"
+command = ["run"]
+cpu = 0.1
+instances = ${instances}
+ports = [{ name = "sql", protocol = "tcp" }]
+volumes = [{ name = "data", path = "data", size = "1GiB" }]
+environment = { PASSWORD = "\${secrets:shop/db}" }
+[[services]]
+name = "web"
+command = ["run"]
+cpu = 0.1
+uses = ["db"]
+routes = [{ host = "shop.example.com" }]
+volumes = [{ name = "uploads", path = "uploads" }]
+environment = { DB_PASSWORD = "\${secrets:shop/db}" }
+[[services]]
+name = "worker"
+command = ["run"]
+cpu = 0.1
+environment = { KEY = "\${secrets:shop/key}" }
+`;
+const path = "shop/db";
+const uploads = "shop._app.uploads";
+const generated = { generatedSecrets: [path, "shop/key"] };
+
+class Shop extends Site {
+  key = deriveSealingKey(caKeys.old);
+
+  get password(): string | undefined {
+    return unseal(this.key, path, sealedAt(this.world, path)!)?.toString();
+  }
+
+  setSecret(name: string, value: string): void {
+    this.must("SetSecret", name, { sealed: seal(this.key, name, Buffer.from(value)) });
+  }
+
+  /** `password` is the one in the backup. Resolves with the job. */
+  restore(volume: string, password?: string, outcome: object = {}): Promise<string> {
+    const sealedSecrets = password === undefined ? [] : [{ path, sealed: seal(this.key, path, Buffer.from(password)) }];
+    return this.#replace(volume, { kind: "restore", from: volume, backup: "b359aec7" }, { sealedSecrets, ...outcome });
+  }
+
+  undo(volume: string, job: string): Promise<string> {
+    return this.#replace(volume, { kind: "rollback", name: keptSnapshotName(job) }, {});
+  }
+
+  /** A restore of the cluster's secrets to a backup that has none. */
+  planWithoutSecrets(...only: string[]) {
+    const { things, kept } = planRestore(registry, this.world, [], chosenBy(registry, only));
+    return { removed: things.map(({ id }) => id), why: kept.find(({ id }) => id === path)?.why };
+  }
+
+  async #replace(volume: string, task: object, outcome: object): Promise<string> {
+    const job = await ask(this, task, volume);
+    await report(this, job, { staged: true });
+    await this.pass(2_000);
+    await report(this, job, { outcome: { ...outcome, kept: { name: keptSnapshotName(job), volumes: [volume] } } });
+    await this.pass(2_000);
+    return job;
+  }
+}
+
+async function deployed({ instances = 1, level = 8, agentLevel = 8 } = {}): Promise<Shop> {
+  const shop = new Shop();
+  shop.apply([FeatureLevelRaised.of("home", { from: level - 1, level })]);
+  for (const node of ["a1", "a2"]) shop.reportAgent(node, { level: agentLevel });
+  for (const name of [...generated.generatedSecrets, "restic"]) shop.setSecret(name, "present");
+  await shop.deploy(blueprint(instances), undefined, generated);
+  await shop.pass(20_000);
+  return shop;
+}
+
+describe("the restore of a volume", () => {
+  it("brings the password back, and an undo takes it back also after a rotation of the cluster secret", async () => {
+    const shop = await deployed();
+    const restore = await shop.restore("db.0.data", "former");
+    expect(shop.password).toBe("former");
+    expect(shown(shop, restore).outcome).not.toHaveProperty("sealedSecrets");
+
+    const oldKey = shop.key;
+    shop.key = deriveSealingKey(caKeys.now);
+    for (const command of resealing(shop.world, oldKey, shop.key)) shop.try(command, memberOf("n1"));
+    expect(countSealedBy(shop.world, oldKey.id)).toBe(0);
+    const undo = await shop.undo("db.0.data", restore);
+    expect(shop.password).toBe("present");
+    await shop.undo("db.0.data", undo);
+    expect(shop.password).toBe("former");
+  });
+
+  it("changes the password only when all its volumes have come back with the same one", async () => {
+    const shop = await deployed({ instances: 2 });
+    const first = await shop.restore("db.0.data", "former");
+    expect(shown(shop, first).outcome.secrets?.[0]).toMatchObject({ path, state: "waiting", volume: "db.1.data" });
+    await shop.restore("db.1.data", "another");
+    expect(shop.password).toBe("present");
+    await shop.restore("db.1.data", "former");
+    expect(shop.password).toBe("former");
+  });
+
+  it("leaves the password alone if it is of a client's files, fails, or has no value", async () => {
+    const shop = await deployed();
+    await shop.restore(uploads, "former");
+    await shop.restore("db.0.data", "former", { fault: "a disk is full" });
+    const job = await shop.restore("db.0.data");
+    expect(shop.password).toBe("present");
+    expect(shown(shop, job).outcome.secrets).toContainEqual({ path, state: "unknown" });
+  });
+
+  it("lets its node have only its own secrets sealed, and only meanwhile", async () => {
+    const shop = await deployed();
+    const job = await ask(shop, { kind: "restore", from: "db.0.data", backup: "b359aec7" });
+    const name = shown(shop, job).node ?? "";
+    const secrets = { forAgent: async () => [], keyring: async () => [shop.key] as const };
+    const answer = answerer({ secrets, store: shop, gateway: { barrier: async () => 1 }, clusterId, clock: () => 0 });
+    const agent = { name, clusterId, digest: shop.world.get(agents, name)?.row.key ?? "", publicKey: "", from: 0, until: 1 };
+    const askToSeal = async (secret: string) => (await answer(agent, [{ path: secret }], undefined, [btoa("former")]))[0];
+    expect(await askToSeal(path)).toHaveProperty("value");
+    expect(await askToSeal("restic")).toHaveProperty("fault");
+    await report(shop, job, { outcome: { fault: "a disk is full" } });
+    expect(await askToSeal(path)).toHaveProperty("fault");
+  });
+
+  it("counts as an outage until the users of the password have been told", async () => {
+    const shop = await deployed();
+    const explain = (id: string) => findOutage(shop.world, id, shop.clock.now())?.why;
+    await shop.restore("db.0.data", "former");
+    expect(explain("db")).toBe("its secret shop/db has just changed");
+    shop.try({ type: "ReconcileSecret", id: path }, memberOf("n1"));
+    expect(explain("web")).toMatch(/^starting/);
+    await shop.pass(10_000);
+    expect(explain("db")).toBeUndefined();
+    expect(explain("web")).toBe("no entrance serves");
+  });
+});
+
+it("a key that only a service without volumes names belongs to all data of the application", async () => {
+  const { world } = await deployed();
+  expect(listHoldingVolumes(world, "shop/key").toSorted()).toEqual(["db.0.data", uploads]);
+});
+
+it.for([
+  [{}, ["db PASSWORD 0", "worker KEY 0"]],
+  [{ level: 7 }, undefined],
+  [{ agentLevel: 7 }, undefined],
+] as const)("the order of a backup names secrets only where all know them: %j", async ([levels, uses]) => {
+  const shop = await deployed(levels);
+  const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
+  expect(order!.secrets?.map(({ use }) => use)).toEqual(uses);
+});
+
+describe("the restore of the cluster", () => {
+  it("keeps a generated secret unless it is named", async () => {
+    const shop = await deployed();
+    expect(shop.planWithoutSecrets().why).toContain("it belongs to the data in db.0.data");
+    expect(shop.planWithoutSecrets("secret/shop/db").removed).toEqual([path]);
+  });
+
+  it("keeps the secrets of a removed application for as long as its volumes", async () => {
+    const shop = await deployed();
+    for (const service of ["worker", "web", "db"]) await shop.order("RemoveService", service);
+    await shop.pass(10_000);
+    expect(shop.planWithoutSecrets().removed).not.toContain(path);
+    expect(shop.planWithoutSecrets().removed).not.toContain("shop/key");
+    for (const volume of ["db.0.data", uploads]) await shop.order("DeleteVolume", volume);
+    expect(shop.planWithoutSecrets().removed).toContain(path);
+  });
+});
+
+it("a deployment warns before it generates a password for data that exists", async () => {
+  const shop = await deployed();
+  shop.must("RemoveSecret", path, { force: true });
+  const { warnings } = await shop.deploy(blueprint(), undefined, { ...generated, dryRun: true });
+  expect(warnings.join()).toContain("the secret shop/db gets a new value, and the data in db.0.data may need the former one");
+});
