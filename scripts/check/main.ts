@@ -9,7 +9,7 @@ import { readRecord } from "../suites/record.ts";
 import { isWithin, listFiles, root } from "../suites/tree.ts";
 import { useTools } from "../tools/environment.ts";
 import { chooseTests } from "./affected-tests.ts";
-import { isCode, listDependents, readImporters } from "./imports.ts";
+import { isCode, isScript, listDependents, readImporters } from "./imports.ts";
 
 const usage = `usage: npm run check -- [PATH …] [--since COMMIT] [--all]
 
@@ -43,6 +43,7 @@ async function checkChange(): Promise<void> {
   const secondsOf = (test: string): number => seconds[test] ?? guessedSeconds.unit;
   const { chosen, left } = chooseTests(changed, importers, secondsOf, values.all ? Infinity : testSeconds);
   const tests = chosen.filter((file) => existing.has(file));
+  if (changed.some(isScript)) tests.push("scripts/lint/programs.test.ts");
   const formatted = changed.filter((file) => existing.has(file));
   // Each worker loads the sources again, which only pays for many tests.
   const vitest = ["node_modules/vitest/vitest.mjs", "run", "--project", "unit", ...(values.all ? [] : ["--maxWorkers", "1"])];

@@ -1,15 +1,12 @@
 /** Each program that the product embeds passes its language's own check. The linter and the type checker read those in TypeScript. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { listEmbeddedPaths } from "../../packages/node/src/base/build/embed-programs.ts";
+import { isCode, isScript, listImports } from "../check/imports.ts";
 import { listFiles, root } from "../suites/tree.ts";
 
 const product = listFiles().filter(
   (file) => /^packages\/\w+\/(?:src|page)\//.test(file) && !/\/testing\/|\.test\.ts$/.test(file),
 );
-const read = (file: string): string => readFileSync(join(root, file), "utf8");
 
 const checkers = [
   { program: "shellcheck", options: [], pattern: /\.(?:ba)?sh$/ },
@@ -31,13 +28,11 @@ for (const { program, options, pattern } of checkers) {
   );
 }
 
-function listUsedPaths(file: string): readonly string[] {
-  if (file.endsWith(".sh")) return read(file).match(/(?<=^ *\. )\.\S+\.sh$/gm) ?? [];
-  return /\.tsx?$/.test(file) && read(file).includes("embed(import.meta.url") ? listEmbeddedPaths(read(file)) : [];
-}
-
-it("every program is used, and every used one has a check", () => {
-  const used = product.flatMap((file) => listUsedPaths(file).map((path) => join(dirname(file), path)));
-  const checked = product.filter((file) => file.endsWith(".program.ts") || checkers.some(({ pattern }) => pattern.test(file)));
+it("every script is used, and every used one has a check", () => {
+  const used = product
+    .filter((file) => isCode(file) || isScript(file))
+    .flatMap((file) => listImports(file))
+    .filter(isScript);
+  const checked = product.filter((file) => checkers.some(({ pattern }) => pattern.test(file)));
   expect([...new Set(used)].toSorted()).toEqual(checked.toSorted());
 });

@@ -25,7 +25,7 @@ export const embedPrograms: Plugin = {
   },
 };
 
-export function listEmbeddedPaths(source: string): readonly string[] {
+function listEmbeddedPaths(source: string): readonly string[] {
   return [...source.matchAll(/\bembed\((?:\s*import\.meta\.url,\s*"([^"]+)",?\s*\))?/g)].map(([, path]) => {
     if (path === undefined)
       throw new Error("the build cannot find a program: call embed with import.meta.url and a literal path");
