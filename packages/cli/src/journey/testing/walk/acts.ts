@@ -98,7 +98,14 @@ const restoreApplication = (index: number): Move => ({
 });
 
 const restoreCluster = (index: number): Move => ({
-  when: (_, model) => isAllSettled(model) && model.clusterBackups.length > 0,
+  when(_, model) {
+    const backup = model.clusterBackups.at(index);
+    return (
+      backup !== undefined &&
+      isAllSettled(model) &&
+      model.applications.every((each) => expected.stoppedAfter(backup, each) !== null)
+    );
+  },
   disturbsAll: true,
   expect: (_, model) => expected.restoreCluster(model, model.clusterBackups.at(index)!),
   run: (scene) => operator.restoreCluster(scene, scene.model.clusterBackups.at(index)!),

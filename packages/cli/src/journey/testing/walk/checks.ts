@@ -1,5 +1,6 @@
 /** Compares the cluster with the model, by what a visitor sees and by what the cluster reports. Each check throws a {@link Fault}. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { exit } from "../../../base/terminal/failure.ts";
 import { eventually } from "../eventually.ts";
 import { volumeOf } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
@@ -92,10 +93,11 @@ export class Checks {
   }
 
   /** The checks of what the cluster reports. A fault that they find leaves the model true, so the episode can go on. */
-  reports(step: Step, model: Model): readonly Promise<void>[] {
+  reports(step: Step, model: Model, startedAt: Date): readonly Promise<void>[] {
     const application = model.applications[step.slot];
     if (application.presence !== "deployed" || model.away === "dead") return [this.#health(model)];
     const checks = [this.#health(model), this.#backups(application, step.act === "create")];
+    if (/^(start|restart|scale)$/.test(step.act)) checks.push(this.#starts(application, startedAt));
     // Only a change of names or ids can mix up logs, and a search of logs needs the command.
     return /^(create|rename|stage|restore-cluster)$/.test(step.act) ? [...checks, this.#logs(application)] : checks;
   }
@@ -164,6 +166,17 @@ export class Checks {
     const writers = [...stdout.matchAll(/ of (\w+) starts/g)].map(([, writer]) => writer);
     if (writers.some((writer) => writer !== owner)) throw new Fault("the logs have lines of another application", stdout);
     if (writers.length === 0 && stopped === "nothing") throw new Fault("the logs are empty", stderr);
+  }
+
+  /** An instance of the wrong release can come and go between two visits. Its log stays. */
+  async #starts({ settings }: Application, since: Date): Promise<void> {
+    const { stdout, stderr, code } = await this.#terminal.read(
+      `logs ${settings.name}/ --grep starts --since ${since.toISOString()}`,
+    );
+    if (code === exit.usage) throw new Fault("the logs cannot be searched", stderr);
+    const releases = [...stdout.matchAll(/ starts (\d+)/g)].map(([, release]) => Number(release));
+    if (releases.some((release) => release !== settings.release))
+      throw new Fault("a release that was replaced starts again", stdout);
   }
 
   async #backups(application: Application, isNew: boolean): Promise<void> {

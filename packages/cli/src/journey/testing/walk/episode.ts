@@ -37,6 +37,7 @@ export class Episode {
   /** Takes the step and checks its result. */
   async take(step: Step): Promise<readonly Fault[]> {
     this.site.terminal.record(`# ${formatStep(step)}`);
+    const startedAt = new Date();
     const before = this.model;
     const expected = applyStep(step, before);
     const ended = new AbortController();
@@ -55,7 +56,7 @@ export class Episode {
     const outages = await collectFaults([this.#checks.visits(this.model), this.#checks.settled(this.model)]);
     this.isBroken = outages.length > 0;
     if (this.isBroken) return [...disturbances, outages[0]!];
-    return [...disturbances, ...(await collectFaults(this.#checks.reports(step, this.model)))];
+    return [...disturbances, ...(await collectFaults(this.#checks.reports(step, this.model, startedAt)))];
   }
 
   /** What helps to understand a fault. */

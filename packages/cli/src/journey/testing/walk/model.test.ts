@@ -55,6 +55,12 @@ describe("the walk's model", () => {
     expect(demandsAfter(steps).gone).toEqual([]);
   });
 
+  it("a restore of the cluster stops what was stopped at its backup", () => {
+    expect(shopAfter("create:same", "stop:worker", "back-up-cluster:now", "start:all", "restore-cluster:newest").stopped).toBe(
+      "worker",
+    );
+  });
+
   it("allows a row that got no answer, and never another application's", () => {
     const differences = compareRows("shop", { whole: [1], partial: [] }, [], ["shop.9.1", "blog.1.1"]);
     expect(differences).toEqual({ foreign: ["blog.1.1"], lost: [], surplus: [] });

@@ -59,6 +59,7 @@ export interface ClusterBackup {
   readonly period: number;
   /** Of the deployed applications, by owner. */
   readonly settings: Readonly<Record<string, Settings>>;
+  readonly stopped: Readonly<Record<string, Application["stopped"]>>;
 }
 
 export interface Model {
@@ -180,10 +181,18 @@ export function forgetReplaced(model: Model): void {
 
 export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
-  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings }];
+  const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped }];
 }
 
-/** It changes no data, and starts nothing that is stopped. */
+/** A restore stops what the backup has as stopped, and starts nothing. Null if that is worker and database, which the model cannot express. */
+export function stoppedAfter(backup: ClusterBackup, { owner, stopped }: Application): Application["stopped"] | null {
+  const earlier = backup.stopped[owner] ?? "nothing";
+  if (earlier === "nothing" || earlier === stopped || stopped === "all") return stopped;
+  return stopped === "nothing" || earlier === "all" ? earlier : null;
+}
+
+/** It changes no data. */
 export function restoreCluster(model: Model, backup: ClusterBackup): void {
   for (const application of model.applications) {
     const settings = backup.settings[application.owner];
@@ -192,6 +201,7 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
     if (settings !== undefined) {
       application.presence = "deployed";
       application.settings = settings;
+      application.stopped = stoppedAfter(backup, application)!;
     } else if (application.presence === "deployed") remove(application);
   }
 }
