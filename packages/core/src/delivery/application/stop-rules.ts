@@ -1,6 +1,6 @@
 /**
  * The commands that stop, start and restart an application or one of its services. The order of an application is queued for each service,
- * and stops.ts gives each its turn. That of one service begins at once.
+ * and stops.ts gives each its turn. That of one service begins at once, unless the service takes a queued deployment first.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
@@ -17,7 +17,7 @@ import { ServiceOrderEnded, ServiceOrderQueued, ServiceSlotsStopped, type OrderK
 import { withService } from "./service-rules.ts";
 import { computeSides, countUnstopped } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
-import { beginOrder, findForwardDeployment, usedIdsOf } from "./stops.ts";
+import { beginOrder, findDeploymentBeforeStart, findForwardDeployment, findQueuedDeployment, usedIdsOf } from "./stops.ts";
 
 export const stopRules = [
   commands.StopApplication.decidedBy((world, { id }, context) => orderApplication(world, context, id, "stop")),
@@ -67,11 +67,13 @@ function orderService(world: World, actor: Identity, service: Service, kind: Ord
   const refusal = orderRefusal(world, actor, service, kind);
   if (refusal !== null) return refusal;
   const hasWork = kind === "restart" || (row.isStopped === true) !== (kind === "stop");
-  const events = hasWork ? beginOrder(world, service, kind) : queueOrder(service, kind);
-  return {
-    events: [...events, ...startSlots(service, kind)],
-    answer: { warnings: listWarnings(world, service, kind, [service]) },
-  };
+  const isStart = hasWork && kind === "start";
+  const awaitsDeployment = isStart && findDeploymentBeforeStart(world, service) !== undefined;
+  const events = hasWork && !awaitsDeployment ? beginOrder(world, service, kind) : queueOrder(service, kind);
+  const warnings = [...listWarnings(world, service, kind, [service])];
+  if (isStart && !awaitsDeployment && findQueuedDeployment(world, id) !== undefined)
+    warnings.push(`${name} starts with its earlier release, which runs on during the jobs of its queued deployment`);
+  return { events: [...events, ...startSlots(service, kind)], answer: { warnings } };
 }
 
 /** A start includes the instances that were stopped one by one. */

@@ -3,6 +3,7 @@
  *
  * An order is queued, then begun, then ended. A queued stop begins when the service's users have stopped. A queued start or restart begins
  * when the services that it uses have ended theirs. Services that use each other, directly or not, do not wait for each other.
+ * A start also waits for the service's queued deployment, so that the earlier release does not meet a migration.
  */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -13,7 +14,7 @@ import { findBlockingStop } from "../../workloads/workload/stopped-instances.ts"
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { activeOf, type Deployment } from "../deployment/state.ts";
+import { activeOf, deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { workloadName } from "../release/release.ts";
 import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
@@ -55,6 +56,8 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   // The deployment of a stopped service ends within moments. An instance that started before that would fail its deadlines.
   const deployment = findForwardDeployment(world, service.id);
   if (deployment !== undefined) return `deployment ${deployment.id} to end`;
+  const queued = kind === "start" ? findDeploymentBeforeStart(world, service) : undefined;
+  if (queued !== undefined) return `deployment ${queued.id} and its jobs to end`;
   const ordered = world.by(services, "application", service.row.application).filter(({ row }) => row.order !== undefined);
   if (kind !== "stop") {
     const used = ordered.find((other) => other.row.order?.kind !== "stop" && comesAfter(world, service, other));
@@ -73,24 +76,65 @@ export function findForwardDeployment(world: World, service: string): Deployment
   return deployment !== undefined && isForward(deployment.row.state) ? deployment : undefined;
 }
 
+export const findQueuedDeployment = (world: World, service: string): Deployment | undefined =>
+  deploymentsOf(world, service, "open").find(({ row }) => row.state === "queued");
+
+/**
+ * The queued deployment that a stopped service takes before it starts. Undefined also if that deployment could not end before the start:
+ * its steps need instances, or its jobs use a service that stays stopped or that waits for this one.
+ */
+export function findDeploymentBeforeStart(world: World, service: Service): Deployment | undefined {
+  const deployment = service.row.isStopped === true ? findQueuedDeployment(world, service.id) : undefined;
+  if (deployment === undefined || hasSteps(deployment)) return undefined;
+  const awaited = new Set(listUsedByJobs(world, service, deployment));
+  if (listUnavailable(world, service, [...awaited]).some(({ row }) => endsUpStopped(row))) return undefined;
+  for (const id of awaited) {
+    const used = world.get(services, id);
+    if (used?.row.application !== service.row.application) continue;
+    for (const next of listUsedBeforeStart(world, used)) awaited.add(next);
+  }
+  return awaited.has(service.id) ? undefined : deployment;
+}
+
+function listUsedBeforeStart(world: World, service: Service): readonly string[] {
+  const { stable } = service.row;
+  const queued = findQueuedDeployment(world, service.id);
+  const ofStable = stable === null ? [] : usedIdsOf(stable.spec);
+  if (queued === undefined) return ofStable;
+  return [...ofStable, ...usedIdsOf(queued.row.release.spec), ...listUsedByJobs(world, service, queued)];
+}
+
+/** The services that the jobs use which have yet to run before this deployment. */
+const listUsedByJobs = (world: World, service: Service, { id }: Deployment): readonly string[] =>
+  jobsOf(world, service.row).flatMap(({ row: { staged } }) =>
+    staged?.spec?.before !== undefined && staged.deployments.includes(id) ? usedIdsOf(staged.spec) : [],
+  );
+
+/** Services of other applications are not waited for. */
+const listUnavailable = (world: World, user: Service, ids: readonly string[]): readonly Service[] =>
+  ids
+    .flatMap((id) => world.get(services, id) ?? [])
+    .filter((used) => used.row.application === user.row.application && isUnavailable(used));
+
+const hasSteps = ({ row: { rollout } }: Deployment): boolean =>
+  rollout.steps.length > 1 || rollout.steps.some(({ gate }) => gate);
+
 /**
  * What keeps a queued deployment from beginning, with the way out. It would fail, and be rolled back, if it began without a service that
  * its instances or its jobs use. A stopped service takes a release without running it, so it needs nothing but what those jobs use.
  */
-export function findStopInTheWay(world: World, service: Service, { id, row }: Deployment): StopInTheWay | undefined {
-  const { isStopped, order, application } = service.row;
+export function findStopInTheWay(world: World, service: Service, deployment: Deployment): StopInTheWay | undefined {
+  const { row } = deployment;
+  const { isStopped, order } = service.row;
   const name = fullNameOf(world, service.id);
-  if (order?.hasBegun === false && order.kind !== "stop") return { waitsFor: `the ${order.kind} of ${name}`, needsPerson: false };
-  const hasSteps = row.rollout.steps.length > 1 || row.rollout.steps.some(({ gate }) => gate);
+  if (order?.hasBegun === false && order.kind !== "stop" && findDeploymentBeforeStart(world, service) === undefined)
+    return { waitsFor: `the ${order.kind} of ${name}`, needsPerson: false };
   const isStopping = order?.kind === "stop" && !order.hasBegun;
-  if (isStopping || (isStopped === true && hasSteps)) return stoppedInTheWay(name);
+  if (isStopping || (isStopped === true && hasSteps(deployment))) return stoppedInTheWay(name);
 
-  const jobSpecs = jobsOf(world, service.row).flatMap(({ row: { staged } }) =>
-    staged?.spec?.before !== undefined && staged.deployments.includes(id) ? staged.spec : [],
-  );
-  const needed = [...(isStopped === true ? [] : [row.release.spec]), ...jobSpecs].flatMap(usedIdsOf);
-  for (const used of needed.flatMap((each) => world.get(services, each) ?? [])) {
-    if (used.row.application !== application || !isUnavailable(used)) continue;
+  const usedByInstances = isStopped === true ? [] : usedIdsOf(row.release.spec);
+  const [used] = listUnavailable(world, service, [...usedByInstances, ...listUsedByJobs(world, service, deployment)]);
+  if (used !== undefined) {
     const usedName = fullNameOf(world, used.id);
     return endsUpStopped(used.row) ? stoppedInTheWay(usedName) : { waitsFor: `${usedName} to start`, needsPerson: false };
   }

@@ -36,6 +36,52 @@ async function runningShop(): Promise<Site> {
   return site;
 }
 
+describe("a release with a migration, deployed while the application is stopped", () => {
+  const blueprint = (release: number): string =>
+    database + serviceText(release, 'uses = ["db"]') + migrate(release, 'uses = ["db"]');
+
+  async function stopAndDeploy(): Promise<Site> {
+    const site = new Site();
+    await site.deploy(blueprint(1));
+    await site.pass(15_000);
+    await finish(site, "succeeded");
+    await site.pass(15_000);
+    await site.order("StopApplication", "shop");
+    await site.deploy(blueprint(2));
+    expect(site.running()).toBe("");
+    return site;
+  }
+
+  it.each([
+    ["succeeded", "db ×1, web-r2 ×4"],
+    ["failed", "db ×1, web-r1 ×4"],
+  ] as const)("keeps the service down until the job has %s", async (phase, running) => {
+    const site = await stopAndDeploy();
+    await site.order("StartApplication", "shop");
+    site.changeLeader();
+    await site.pass(15_000);
+    expect(site.running()).toBe("db ×1, migrate ×1");
+    await finish(site, phase);
+    expect(site.running()).toBe(running);
+  });
+
+  it("comes first also when the services are started one by one", async () => {
+    const site = await stopAndDeploy();
+    await site.order("StartService", "db");
+    await site.order("StartService", "web");
+    expect(site.running()).toBe("db ×1, migrate ×1");
+    await finish(site, "succeeded");
+    expect(site.running()).toBe("db ×1, web-r2 ×4");
+  });
+
+  it("gives a warning if the service starts while the job's database stays stopped", async () => {
+    const site = await stopAndDeploy();
+    expect(site.try({ type: "StartService", id: "web" })).toMatchObject({
+      answer: { warnings: expect.arrayContaining([expect.stringContaining("starts with its earlier release")]) },
+    });
+  });
+});
+
 describe("a job before a release", () => {
   it("runs after its database and before its service on the first deployment, once, whoever leads", async () => {
     const site = new Site();
