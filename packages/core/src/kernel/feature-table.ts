@@ -205,4 +205,9 @@ export const featureTable = {
   cloudDeletions: { level: 8, title: "records of deleted cloud machines" },
   secretsWithData: { level: 8, agents: true, title: "generated secrets in backups and snapshots of volumes" },
   readingBesideDrills: { level: 8, agents: true, title: "readings of a backup during its drill or verification" },
+  dataOwners: { level: 8, agents: true, title: "backups and logs that are told apart by their application" },
+  lapsingRestores: { level: 8, title: "restores that end when a dead node returns" },
+  reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
+  severalPaths: { level: 8, agents: true, title: "restores of several paths" },
+  lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
 } as const satisfies Record<string, FeatureDeclaration>;

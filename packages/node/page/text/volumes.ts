@@ -67,7 +67,9 @@ export function taskText(task: JobTask): string {
     case "rollback":
       return `Restore of snapshot ${task.name}`;
     case "restore":
-      return `Restore of ${task.path === undefined ? "" : `${task.path} from `}backup ${task.backup}`;
+      return `Restore of ${task.path === undefined ? "" : `${[task.path, ...(task.morePaths ?? [])].join(", ")} from `}backup ${task.backup}`;
+    case "reclaim":
+      return `Restore of the data that ${task.node} has set aside`;
     case "read":
       return `Reading of backup ${task.backup}`;
     case "drill":

@@ -190,6 +190,7 @@ export class Agent {
     const sources = this.#ports.sources?.().filter((source) => source !== host) ?? [];
     const ssh = this.#ports.ssh?.();
     const knows = (feature: Feature): boolean => levelSupports(this.#featureLevel, feature);
+    const hostName = this.#ports.hostName?.();
     const own: Report = {
       version: this.#ports.version,
       level: this.#ports.level,
@@ -199,6 +200,7 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
+      ...(levelSupports(this.#featureLevel, "lockReleases") && hostName !== undefined && { hostName }),
       ...(knows("agentUpgrades") && this.#ports.release !== undefined && { release: this.#ports.release }),
       ...(knows("hostReports") && hasFacts !== undefined && { hasFacts }),
       ...(knows("drbd") && drbd !== undefined && { drbd }),

@@ -123,6 +123,7 @@ export interface AgentPorts {
   readonly sources?: () => readonly string[];
   /** The UUID in the host's firmware. */
   readonly systemUuid?: string | undefined;
+  readonly hostName?: () => string;
   /** The host key and port of the host's sshd. */
   readonly ssh?: () => Report["ssh"];
   /** The warnings that apply now. */

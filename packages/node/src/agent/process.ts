@@ -36,6 +36,7 @@ import { Sampler } from "./monitoring/telemetry/sampler.ts";
 import { emptyView, ownView } from "./link/view.ts";
 import { Warnings } from "./warnings.ts";
 import { observerWork } from "./sites/observer.ts";
+import { hostname } from "node:os";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
 
@@ -168,7 +169,7 @@ export class AgentProcess {
       sources: () => work.privatePorts.sources,
       onHorizon: (horizon) => work.ports.confirm(horizon),
       host: () => host.current,
-      systemUuid: readSystemUuid(),
+      ...identifyHost(),
       ssh,
       warnings: () => this.#warnings.list(),
       onEnd: ended.resolve,
@@ -331,4 +332,9 @@ export class AgentProcess {
       ...(warnings.length > 0 && { warnings }),
     };
   }
+}
+
+/** How others know this host: fence devices by its UUID, and restic by its name, which can change while the agent runs. */
+function identifyHost(): Pick<AgentPorts, "systemUuid" | "hostName"> {
+  return { systemUuid: readSystemUuid(), hostName: hostname };
 }

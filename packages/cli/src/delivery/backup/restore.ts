@@ -19,6 +19,7 @@ import {
   withTarget,
   type Target,
 } from "./target.ts";
+import { fateText } from "../../storage/volume/backup-text.ts";
 
 interface Choice {
   readonly source: { readonly backup: string; readonly undo?: true };
@@ -96,7 +97,7 @@ function chooseUndo({ name }: Target, { undo }: SetsShown): Choice {
   if (undo !== null) return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}` };
   throw new Failure(
     exit.notFound,
-    `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day while there is room`,
+    `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
     `for its backups: aether app backup list ${name}`,
   );
 }
@@ -104,9 +105,7 @@ function chooseUndo({ name }: Target, { undo }: SetsShown): Choice {
 function planText(sets: SetsShown): string {
   const lines = sets.volumes.map(({ volume, restorePlan: plan }) => {
     if (plan === undefined) return "";
-    const fate =
-      plan.whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back: ${plan.whyNotKept}`;
-    return `the present data of ${volume} (${plan.replaces}) ${fate}\n`;
+    return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
   });
   const secrets = formatPlannedSecrets(sets.volumes.map(({ restorePlan }) => restorePlan));
   return lines.join("") + secrets + leftOutText(sets, "the restore does not change");

@@ -1,8 +1,9 @@
 /** Backups and jobs in words. */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { CatalogShown, JobShown, RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { Backup, Consistency } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
 
 export const consistencyText: Readonly<Record<Consistency, string>> = {
   stopped: "no instance ran",
@@ -12,8 +13,20 @@ export const consistencyText: Readonly<Record<Consistency, string>> = {
   none: "live files",
 };
 
-export const backupText = ({ id, at, consistency }: Backup): string =>
-  `${id} of ${momentText(at)} (${consistencyText[consistency]})`;
+export const backupText = (backup: Backup): string => `${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})`;
+
+export function holdsText({ consistency, madeFor, isOwnerUnknown }: Backup): string {
+  const moment = consistencyText[consistency];
+  if (isOwnerUnknown === true) return `${moment}, owner not recorded`;
+  if (madeFor === undefined) return moment;
+  return `${moment}, of ${madeFor === "" ? "a workload outside any application" : `the application ${printable(madeFor)}`}`;
+}
+
+/** For the backups of other applications whose volumes had the same id. */
+export function foreignText(foreign: readonly Backup[] = []): string | undefined {
+  const newest = foreign.at(-1);
+  return newest && `another volume with this id has left backup ${backupText(newest)}; only --backup ${newest.id} restores it`;
+}
 
 /** What an open job does, or what one has come to. */
 export function activityText({ state, cancelling, waiting, progress, node, outcome, task }: JobShown): string {
@@ -53,4 +66,11 @@ export function removalText(catalog: CatalogShown | undefined): string {
   const { length } = catalog.snapshots;
   const snapshots = length === 0 ? "" : `, with its ${length === 1 ? "snapshot" : `${length} snapshots`}`;
   return `${snapshots} (${last === undefined ? "no backup of it is known" : `its backups stay, the newest of ${momentText(last.at)}`})`;
+}
+
+/** What becomes of the data that a restore replaces. */
+export function fateText({ staysOn, whyNotKept }: RestorePlan): string {
+  if (staysOn !== undefined)
+    return `stays on ${staysOn}, which does not answer. If ${staysOn} returns before the swap, the restore ends; later, --undo brings it back`;
+  return whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
 }

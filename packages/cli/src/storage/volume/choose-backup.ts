@@ -3,7 +3,7 @@ import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
 import { checkedVolume, listBackups, readCatalog, type Session } from "./backup-api.ts";
-import { backupText, warningsOf } from "./backup-text.ts";
+import { foreignText, backupText, warningsOf } from "./backup-text.ts";
 
 export interface BackupChoice {
   /** The volume of which it was made. */
@@ -30,16 +30,27 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
     backup,
     what: `${from === id ? "" : `${from}'s `}backup ${text}`,
   });
+  const newestChoice = (backup: Backup): BackupChoice => {
+    if (backup.isOwnerUnknown === true)
+      session.shell.err(
+        `warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`,
+      );
+    return choice(backup.id, backupText(backup));
+  };
   const catalog = await readCatalog(api, id);
   session.shell.err(warningsOf(catalog));
   const known = pick(from === id ? catalog.backups : []);
   // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
   if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
-  if (known !== undefined) return choice(known.id, backupText(known));
-  const { backups, others = [] } = await listBackups(session, id, from);
+  if (known !== undefined) return newestChoice(known);
+  const { backups, foreign, others = [] } = await listBackups(session, id, from);
   const found = pick(backups);
-  if (found !== undefined) return choice(found.id, backupText(found));
+  if (found !== undefined) return newestChoice(found);
   const hint =
     others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${id}`;
-  throw new Failure(exit.notFound, `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`, hint);
+  throw new Failure(
+    exit.notFound,
+    `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`,
+    foreignText(foreign) ?? hint,
+  );
 }

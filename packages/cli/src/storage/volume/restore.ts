@@ -12,9 +12,11 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
-import { restoreHere } from "./restore-here.ts";
+import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
+import { pathsMax } from "@aether/core/internal/storage/job/limits";
+import { fateText } from "./backup-text.ts";
 
 interface Choice {
   readonly task: JobTask;
@@ -26,16 +28,15 @@ export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const id = checkedVolume(call.arg("volume"));
   refuseMixedSources(session);
-  const path = checkedPath(call.text("path") ?? "");
+  const paths = [...new Set(call.texts("path").map(checkedPath))];
   const to = call.text("to");
-  if (to !== undefined) return await restoreHere(session, id, path, to);
-  // A script's empty variable must not turn the restore of one path into that of the whole volume.
-  if (call.text("path") !== undefined && path === "") throw usage("--path names the whole volume", "for that, leave out --path");
-  if (path !== "") await requireFeature(api, "backupTools", "--path");
-  const { task, what } = await chooseSource(session, id, path);
+  if (to !== undefined) return await restoreAllHere(session, id, paths, to);
+  await checkPaths(session, paths);
+  const { task, what } = await chooseSource(session, id, paths);
+  const path = paths.join(", ");
   const volume = await readVolume(api, id);
   const { restorePlan } = await readCatalog(api, id);
-  if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, call.text("node"))}\n`);
+  if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, "node" in task ? task.node : undefined)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
   if (!isPartial(task)) shell.err(formatPlannedSecrets([restorePlan]));
@@ -55,6 +56,14 @@ export const run = withBackups(async (session) => {
   if (!call.switched("detach")) await awaitServing(api, shell, { volume: id, withinMs: call.duration("timeout") });
 });
 
+async function checkPaths({ api }: Session, paths: readonly string[]): Promise<void> {
+  // A script's empty variable must not turn the restore of one path into that of the whole volume.
+  if (paths.includes("")) throw usage("--path names the whole volume", "for that, leave out --path");
+  if (paths.length > pathsMax) throw usage(`a restore takes at most ${pathsMax} paths`, "name the folder that holds them");
+  if (paths.length > 0) await requireFeature(api, "backupTools", "--path");
+  if (paths.length > 1) await requireFeature(api, "severalPaths", "a second --path");
+}
+
 function excludedText({ excluded: { kept = [], missing = [] } = { kept: [], missing: [] } }: Outcome): string {
   const lines = [
     ...kept.map((folder) => `note: the backup has left out ${printable(folder)}, which stays as it was`),
@@ -69,16 +78,15 @@ function refuseMixedSources({ call }: Session): void {
     throw usage(`--${ofFiles} and --node do not go together`, "see: aether volume restore --help");
   if (call.text("to") !== undefined && call.switched("detach"))
     throw usage("--to and --detach do not go together", "see: aether volume restore --help");
-  const isOwnCopy = call.switched("undo") || call.text("snapshot") !== undefined;
-  const texts = ["snapshot", "backup", "at", ...(isOwnCopy ? ["from-volume", "node", "path", "to"] : [])];
+  const isOwnCopy = call.switched("undo") || call.text("snapshot") !== undefined || call.text("aside") !== undefined;
+  const texts = ["snapshot", "aside", "backup", "at", ...(isOwnCopy ? ["from-volume", "node", "path", "to"] : [])];
   const given = [...(call.switched("undo") ? ["undo"] : []), ...texts.filter((flag) => call.text(flag) !== undefined)];
   if (given.length > 1) throw usage(`--${given[0]} and --${given[1]} do not go together`, "see: aether volume restore --help");
 }
 
 function planText(id: string, plan: RestorePlan, volume: VolumeShown | undefined, node: string | undefined): string {
   const staysBehind = volume !== undefined && node !== undefined && node !== volume.node && !isShared(volume.driver);
-  const whyNotKept = staysBehind ? `${volume.node} sets it aside` : plan.whyNotKept;
-  const fate = whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
+  const fate = staysBehind && plan.staysOn === undefined ? `is set aside on ${volume.node}` : fateText(plan);
   return `the present data of ${id} (${plan.replaces}) ${fate}`;
 }
 
@@ -87,21 +95,27 @@ function consequenceText(volume: VolumeShown | undefined): string {
   return volume.users === undefined ? ", and restarts its instance" : `, and restarts its users: ${volume.users.join(", ")}`;
 }
 
-async function chooseSource(session: Session, id: string, path: string): Promise<Choice> {
+async function chooseSource(session: Session, id: string, [path, ...morePaths]: readonly string[]): Promise<Choice> {
+  const aside = session.call.text("aside");
+  if (aside !== undefined) return chooseSetAside(session, id, aside);
   const snapshot = session.call.text("snapshot");
   if (session.call.switched("undo")) return chooseKeptData(session, id);
   if (snapshot !== undefined) return chooseSnapshot(session, id, snapshot);
   const { from, backup, what } = await chooseBackup(session, id);
   const node = session.call.text("node");
-  return { task: { kind: "restore", from, backup, ...(node !== undefined && { node }), ...(path !== "" && { path }) }, what };
+  const paths = { ...(path !== undefined && { path }), ...(morePaths.length > 0 && { morePaths }) };
+  return { task: { kind: "restore", from, backup, ...(node !== undefined && { node }), ...paths }, what };
 }
 
 async function chooseKeptData({ api }: Session, id: string): Promise<Choice> {
-  const found = (await readCatalog(api, id)).snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
+  const { undo, snapshots } = await readCatalog(api, id);
+  if (undo !== undefined) return { task: undo.task, what: `what it held until ${momentText(undo.at)}` };
+  // A member of 0.7.0 names no undo.
+  const found = snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
   if (found === undefined)
     throw new Failure(
       exit.notFound,
-      `${id} has no data that a restore has replaced; that is kept for a day while there is room, and stays behind when the volume moves`,
+      `${id} has no data that a restore has replaced; that is kept for a day while there is room, or on its former node once that answers`,
       `for its backups and snapshots: aether volume backup list ${id}`,
     );
   return { task: { kind: "rollback", name: found.name }, what: `what it held until ${momentText(found.at)}` };
@@ -112,4 +126,17 @@ async function chooseSnapshot({ api }: Session, id: string, name: string): Promi
   if (found === undefined)
     throw new Failure(exit.notFound, `${id} has no snapshot ${JSON.stringify(name)}`, `see: aether volume backup list ${id}`);
   return { task: { kind: "rollback", name }, what: `snapshot ${name} of ${momentText(found.at)}` };
+}
+
+async function chooseSetAside({ api }: Session, id: string, named: string): Promise<Choice> {
+  await requireFeature(api, "reclaims", "--aside");
+  const found = (await readCatalog(api, id)).setAside?.find((each) => each.id === named);
+  if (found === undefined)
+    throw new Failure(
+      exit.notFound,
+      `${id} has no data ${JSON.stringify(named)} that is set aside`,
+      `see: aether volume backup list ${id}`,
+    );
+  const { node, time, at } = found;
+  return { task: { kind: "reclaim", node, time }, what: `what ${node} set aside at ${momentText(at)}` };
 }

@@ -14,6 +14,7 @@ import { catalogFacts, warningsOf } from "./backup-text.ts";
 import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 import { shownName } from "@aether/core/internal/workloads/names/words";
+import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -53,12 +54,18 @@ export const run: Run = (call, shell) =>
     });
     const notes = leftovers.flatMap(
       ({ node: other, folders }) =>
-        folders?.map((folder) => `set aside on ${other}: ${folder}`) ?? `${other} may still have earlier data`,
+        folders?.map((folder) => leftoverText(id, other, folder)) ?? `${other} may still have earlier data`,
     );
     printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
     if (backup !== null) shell.err(warningsOf(backup));
     return exit.done;
   });
+
+function leftoverText(id: string, node: string, folder: string): string {
+  const time = asideTimeOf(folder);
+  const wayBack = time === undefined ? "" : `\n  to go back to it: aether volume restore ${id} --aside ${node}/${time}`;
+  return `set aside on ${node}: ${folder}${wayBack}`;
+}
 
 function copyRole(copyNode: string, { node, handover }: VolumeShown): string | undefined {
   if (copyNode === node) return "primary";

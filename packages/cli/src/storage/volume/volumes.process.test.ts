@@ -81,7 +81,7 @@ describe("volumes of a fenced node", { timeout: 300_000 }, () => {
   it("are deleted with their replicas, but not what was set aside", async () => {
     await aether("workload remove auto --purge --volumes --yes");
     await expect
-      .poll(() => globSync(`${folderOf("auto", "*")}*`), patiently)
-      .toEqual([expect.stringContaining("a1/data/volumes/auto.0.data@aside-")]);
+      .poll(() => globSync(`${folderOf("auto", "*")}*`).toSorted(), patiently)
+      .toEqual(["aside", "owner"].map((kind) => expect.stringContaining(`a1/data/volumes/auto.0.data@${kind}-`)));
   });
 });

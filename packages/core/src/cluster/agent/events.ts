@@ -94,6 +94,8 @@ export const Report = Schema.Struct({
   ),
   /** From level 7 on: the log sinks that are behind with this node's lines, or have missed some. */
   logSinks: Schema.optionalKey(listOf(LogSinkReport, 16)),
+  /** From level 8 on: the kernel's name of its host, which restic writes into its locks. */
+  hostName: Schema.optionalKey(text(255)),
 });
 export type Report = typeof Report.Type;
 

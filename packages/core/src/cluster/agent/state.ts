@@ -130,6 +130,7 @@ export const agents: Table<
       ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
       ...(lacksPortFilter(row) ? ["no-port-filter"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.volumeUsage !== undefined ? ["volume-usage"] : []),
+      ...(row.report?.state.hostName === undefined ? [] : [`host-name/${row.report.state.hostName}`]),
       ...logSinkKeys(row),
       ...routingKeys(row),
     ],

@@ -62,6 +62,7 @@ import { services, type Service, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
 import { takeOverEvents } from "./volume-binding.ts";
 import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
+import { forgetEarlierHolder } from "./reused-id.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -139,6 +140,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     ...replaced.flatMap((deployment) => abort(deployment, "replaced by a newer release")),
     // A new service must not inherit the deployments that a removed service of its name has left.
     ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
+    ...[...command.services, ...(command.jobs ?? [])].flatMap(({ name }) => forgetEarlierHolder(world, command.id, name)),
     ...takeOverEvents(world, command),
     ...changes.flatMap((change) => serviceEvents(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),

@@ -49,6 +49,7 @@ import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
+import { ownerTerms } from "./owner.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -98,9 +99,11 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   const home = world.get(volumes, volume)?.row.node;
   // A drill needs memory and disk, which only a bid can tell.
   if (task.kind === "drill") return { among: null };
-  const asked = task.kind === "restore" ? task.node : undefined;
+  const asked = "node" in task ? task.node : undefined;
   const protection = whyProtected(world, asked ?? home ?? "");
   if (protection !== null) return { waits: protection };
+  if (task.kind === "reclaim")
+    return isResponding(world, task.node) ? { node: task.node } : { waits: `${task.node} does not answer` };
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
     return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
@@ -134,6 +137,8 @@ export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): 
 
 /** Why the node's agent would do the job wrongly, or null. One before 0.7.0 would restore all files, or drop the excluded folders. */
 export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
+  if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
+    return `several paths need an agent of 0.8.0, and that of ${node} is older`;
   if (agentSupports(world, node, "backupTools")) return null;
   const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
   if (!usesExclude && !needsBackupTools(task)) return null;
@@ -194,6 +199,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row, node),
+    ...ownerTerms(world, job.row, node),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),

@@ -4,6 +4,7 @@ import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts
 import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
 import { Backup, Snapshot } from "../job/shapes.ts";
 import { Location, Schedule } from "../../workloads/spec/backup.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -22,7 +23,12 @@ export const VolumeBackedUp = defineEvent({ ...first, type: "VolumeBackedUp", fi
 export const VolumeBackupsListed = defineEvent({
   ...first,
   type: "VolumeBackupsListed",
-  fields: { location: Location, backups: listOf(Backup, backupsListedMax) },
+  fields: {
+    location: Location,
+    backups: listOf(Backup, backupsListedMax),
+    /** Those of other applications under the same id. Without it they stay as they are. Feature level 8. */
+    foreign: Schema.optionalKey(listOf(Backup, backupsListedMax)),
+  },
 });
 export const VolumeBackupsVerified = defineEvent({ ...first, type: "VolumeBackupsVerified", fields: { percent: Index } });
 export const VolumeSnapshotsListed = defineEvent({
@@ -37,7 +43,14 @@ export const VolumeRepositoryOpened = defineEvent({
   level: 7,
   fields: { location: Location, secret: Schema.NullOr(text(1_024)) },
 });
-/** Its workload is purged. The repository stays as it is. */
+/** The volume is deleted, and the catalog is void for any other application that gets its id. Null: the volume is there again. */
+export const VolumeBackupsKeptFor = defineEvent({
+  type: "VolumeBackupsKeptFor",
+  v: 1,
+  level: levelFor("dataOwners"),
+  fields: { application: Schema.NullOr(text(64)) },
+});
+/** Its workload is purged, or its id has another owner. The repository stays as it is. */
 export const VolumeBackupsForgotten = defineEvent({ ...first, type: "VolumeBackupsForgotten", fields: {} });
 
 export const volumeBackupEvents = [
@@ -48,5 +61,6 @@ export const volumeBackupEvents = [
   VolumeSnapshotsListed,
   VolumeBackupsForgotten,
   VolumeRepositoryOpened,
+  VolumeBackupsKeptFor,
 ];
 export type VolumeBackupEvent = EventOf<(typeof volumeBackupEvents)[number]>;

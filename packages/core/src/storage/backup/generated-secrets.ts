@@ -26,6 +26,7 @@ import type { Outcome, SecretOutcome } from "../job/shapes.ts";
 import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
 import { scopeOfVolume, isCovered } from "./sets/scope.ts";
 import { listSnapshots } from "./target.ts";
+import { findEndOfService } from "./set-aside.ts";
 
 interface RestoredSecret {
   readonly outcome: SecretOutcome;
@@ -76,7 +77,8 @@ export function restoreSecrets(world: World, job: VolumeJobRow, reported: Outcom
   };
 }
 
-const bringsEarlierData = ({ task }: VolumeJobRow): boolean => ["restore", "rollback"].includes(task.kind) && !isPartial(task);
+const bringsEarlierData = ({ task }: VolumeJobRow): boolean =>
+  ["restore", "rollback", "reclaim"].includes(task.kind) && !isPartial(task);
 
 /** Undefined if the secret has the data's value already. */
 function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: Outcome): RestoredSecret | undefined {
@@ -100,6 +102,7 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
 }
 
 function findValueOfSnapshot(world: World, { volume, task }: VolumeJobRow, secret: SecretRow): Sealed | undefined {
+  if (task.kind === "reclaim") return findValueBefore(secret, findEndOfService(world, volume, task));
   if (task.kind !== "rollback") return undefined;
   const snapshot = listSnapshots(world, volume).find(({ name }) => name === task.name);
   return snapshot && findValueBefore(secret, snapshot.at);

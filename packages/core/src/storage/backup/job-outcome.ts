@@ -110,13 +110,14 @@ function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Eve
 /** Records what the job has found or made in the repository. */
 function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: string): Events {
   const { volume, task } = job;
-  const { backup, backups, verifiedPercent } = outcome;
+  const { backup, backups, foreign, verifiedPercent } = outcome;
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
 
   const events = [...noteWorkingPassword(world, job, outcome)];
   const listsOtherVolume = task.kind === "list" && task.from !== volume;
-  if (backups !== undefined && !listsOtherVolume) events.push(VolumeBackupsListed.of(volume, { location, backups }));
+  if (backups !== undefined && !listsOtherVolume)
+    events.push(VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }) }));
   if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
   if (backup === undefined) return events;
 

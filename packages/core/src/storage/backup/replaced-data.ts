@@ -59,6 +59,7 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
     ...(secrets.length > 0 && { secrets }),
     ...(excluded.length > 0 && { excluded }),
     replaces: formatData(describeVolume(world, volume, "deleted")),
+    ...(!staysThere && supports(world, "reclaims") && { staysOn: node }),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,
   };
 }

@@ -5,7 +5,7 @@
  * A volume's id is WORKLOAD.SLOT.NAME, and `parentOf` gives its instance, WORKLOAD.SLOT. A standalone volume's id has no dot; its workload
  * is the one that used it last, if any. The kinds of task fall into three overlapping groups:
  *
- * - `replacesData`: restore (from a backup), rollback (to a snapshot) and empty.
+ * - `replacesData`: restore (from a backup), rollback (to a snapshot), reclaim (of data that was set aside) and empty.
  * - `usesRepository`: backup, verify, list, read and restore.
  * - `needsData`: snapshot, remove-snapshot, rollback, clone, backup, empty, and the restore of one path.
  *   The others can do without the volume's present data.
@@ -42,6 +42,7 @@ import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./
 import { disksWith } from "./vm-jobs.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { reclaimRefusal } from "./set-aside.ts";
 
 /** A workload that may not have a row yet. */
 type Declared = { readonly id: string; readonly row: Pick<Workload["row"], "spec"> };
@@ -56,6 +57,8 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     actorRefusal(world, context) ??
     foreignBackupRefusal(world, context, workload, id, task) ??
     backupToolsRefusal(world, id, task) ??
+    morePathsRefusal(world, task) ??
+    (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
     taskRefusal(world, workload, id, task) ??
     queueRefusal(world, id, task)
@@ -86,13 +89,19 @@ function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection 
       `see: aether workload backup show ${parentOf(id)}`,
     );
   if (task.kind !== "restore") return null;
-  if (!parseBackupPath(task.path ?? ""))
+  if (![task.path ?? "", ...(task.morePaths ?? [])].every((path) => parseBackupPath(path)))
     return reject(
       "invalid",
       "the path must name a file or folder below the top of the volume",
       `see: aether volume backup show ${id}`,
     );
   return task.node === undefined ? null : reject("invalid", "one path is restored where the volume is", "leave out --node");
+}
+
+function morePathsRefusal(world: World, task: JobTask): Rejection | null {
+  if (!("morePaths" in task)) return null;
+  if (task.path === undefined) return reject("invalid", "morePaths needs path", "give the first path as path");
+  return supports(world, "severalPaths") ? null : refuseFeature("severalPaths");
 }
 
 /** A restore from another volume's backup chooses what the workload's volume holds. Only a caller who may declare the workload may do that. */
@@ -151,6 +160,7 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
     if (refusal !== null) return refusal;
   }
   if (task.kind === "restore" && !needsData(task)) return restoreRefusal(world, workload, id, task.node);
+  if (task.kind === "reclaim") return restoreRefusal(world, workload, id, task.node);
   return needsData(task) ? dataRefusal(world, id, task) : null;
 }
 
@@ -290,7 +300,7 @@ function dataRefusal(world: World, id: string, task: JobTask): Rejection | null 
     const showCommand = isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`;
     return reject("conflict", `volume ${id} has no data yet`, `see: aether ${showCommand}`);
   }
-  if (["backup", "restore", "empty"].includes(task.kind)) return null;
+  if (["backup", "restore", "empty", "reclaim"].includes(task.kind)) return null;
   if (task.kind === "snapshot") return newSnapshotRefusal(world, id, task.name);
   return existingSnapshotRefusal(world, id, task);
 }

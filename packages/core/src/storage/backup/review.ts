@@ -68,6 +68,9 @@ import { namingEvents, takesSnapshot, whyNoSnapshot } from "../claim/application
 import { advanceSet } from "./sets/advance.ts";
 import { findSetAgentFault, requestBackups, setIdOf } from "./sets/jobs.ts";
 import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
+import { absentField, explainLapse } from "./absent-node.ts";
+import { nameDeadHosts } from "./dead-hosts.ts";
+import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -134,7 +137,7 @@ function advanceJob(world: World, job: VolumeJob): Events {
   if (row.state === "staged") return row.set === undefined && swapObstacle(world, job) === null ? orderSwap(world, job) : [];
   if (row.state === "queued") return dispatchJob(world, job);
   // A job that is running or swapping goes on by its node's receipts.
-  return [];
+  return nameDeadHosts(world, job);
 }
 
 function dispatchJob(world: World, job: VolumeJob): Events {
@@ -167,7 +170,7 @@ function findFault(world: World, job: VolumeJobRow): string | null {
   if (ofNode !== null) return ofNode;
   // The order to swap is the commit point. After it only the loss of its node fails the job, and even a recovery does not.
   if (job.state === "swapping") return null;
-  return volumeFault(world, job) ?? machineFault(world, job);
+  return explainLapse(world, job) ?? volumeFault(world, job) ?? machineFault(world, job);
 }
 
 /** Why the job's node will never finish it, or null. A node that is only silent may still finish, so silence fails no job. */
@@ -197,7 +200,7 @@ function volumeFault(world: World, job: VolumeJobRow): string | null {
   if (order === null && usesRepository(task) && resolveBackupPolicy(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
 
-  if (task.kind === "restore" && !needsData(task)) return restoreFault(world, job);
+  if (writesData && !needsData(task)) return restoreFault(world, job);
   // A verification and a list need only the repository, so they go on when the volume is removed or has moved.
   return needsData(task) ? dataFault(world, job) : null;
 }
@@ -319,7 +322,7 @@ function pruneCatalog({ world, volume }: Review): Events {
   if (!isOfWorkload(world, volume, catalog.created)) return [VolumeBackupsForgotten.of(volume, {})];
   // `listSnapshots` gives none once the volume is removed, or has moved away from the node that has its snapshots.
   const hasLostSnapshots = catalog.snapshots.length > listSnapshots(world, volume).length;
-  return hasLostSnapshots ? [VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] })] : [];
+  return hasLostSnapshots ? [VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] })] : reviewCatalogOwner(world, volume);
 }
 
 // Steps 3 and 4: snapshots that the cluster removes by itself.
@@ -413,7 +416,7 @@ export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
 export function request(world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent {
   const volume = parentOf(id);
   const tenant = specOfVolume(world, volume)?.tenant ?? world.get(volumes, volume)?.row.tenant ?? null;
-  return VolumeJobRequested.of(id, { task, tenant, dueAt });
+  return VolumeJobRequested.of(id, { task, tenant, dueAt, ...absentField(world, volume, task) });
 }
 
 export const failure = (id: string, fault: string): JobEnd =>

@@ -13,6 +13,7 @@ import { showCatalog, showJob } from "./show.ts";
 import { catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
+import { listSetAside, listUndos } from "./set-aside.ts";
 
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;
@@ -46,7 +47,13 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     read: (world, { params: { id }, caller }) => {
       if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
       const restorePlan = planRestore(world, id);
-      return { ...showCatalog(world, id), ...(restorePlan && { restorePlan }) };
+      const undo = listUndos(world, id).at(-1);
+      return {
+        ...showCatalog(world, id),
+        setAside: listSetAside(world, id),
+        ...(undo && { undo }),
+        ...(restorePlan && { restorePlan }),
+      };
     },
   }),
   request: route({

@@ -36,12 +36,22 @@ export const RestorePlan = Schema.Struct({
   replaces: Text,
   /** Null: it is kept for a day, if there is room. */
   whyNotKept: Schema.NullOr(Text),
+  /** The data is not kept beside the volume, because its node does not answer. That node sets it aside if it returns. */
+  staysOn: Schema.optionalKey(Text),
   /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
   excluded: Schema.optionalKey(Schema.Array(Text)),
   /** The generated secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
   secrets: Schema.optionalKey(Schema.Array(Text)),
 });
 export type RestorePlan = typeof RestorePlan.Type;
+
+/** Data that a former primary has set aside. `id` is NODE/TIME. */
+export const SetAside = Schema.Struct({ id: Text, node: Text, time: Text, at: Count });
+export type SetAside = typeof SetAside.Type;
+
+/** A restore, and the task that brings back the data which it has replaced. */
+export const Undo = Schema.Struct({ id: Text, at: Count, task: JobTask });
+export type Undo = typeof Undo.Type;
 
 export const CatalogShown = named(
   "VolumeBackups",
@@ -63,6 +73,9 @@ export const CatalogShown = named(
     problems: Schema.Array(Text),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),
+    /** These two are not in lists either. */
+    setAside: Schema.optionalKey(Schema.Array(SetAside)),
+    undo: Schema.optionalKey(Undo),
   }),
 );
 export type CatalogShown = typeof CatalogShown.Type;

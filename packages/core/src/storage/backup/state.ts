@@ -7,6 +7,8 @@ import type { Backup, Snapshot } from "../job/shapes.ts";
 import { volumes } from "../volume/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
+import { isStandalone } from "../../workloads/spec/storage.ts";
+import { listOwnerNames } from "../../workloads/names/application-names.ts";
 
 export interface CatalogRow {
   /** The index of its first entry. */
@@ -21,6 +23,10 @@ export interface CatalogRow {
   readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null> & { drill?: typeof Next.Type | null }>;
   /** The secret whose password has last worked, and the index of the entry that says so. Level 7. */
   readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
+  /** The backups of other applications under this id, as a node last listed them. Level 8. */
+  readonly foreign?: readonly Backup[];
+  /** While the volume is deleted: its application, and the index of the entry that says so. Level 8. */
+  readonly keptFor?: { readonly application: string; readonly index: number };
 }
 
 const emptyCatalog: CatalogRow = {
@@ -50,9 +56,12 @@ export const catalogs: Table<CatalogRow, "workload" | "password"> = {
 /**
  * Whether what was recorded at `index` belongs to the volume's present workload. A purged workload's name may go to another tenant before
  * its rows are forgotten. A volume that another workload has adopted, or that is an application's, stays with its tenant, so its records
- * always count. A standalone volume's count from its own creation.
+ * always count. A standalone volume's count from its own creation. A deleted volume's count only for its own application.
  */
 export const isOfWorkload = (world: World, id: string, index: number): boolean => {
+  const keptFor = world.get(catalogs, id)?.row.keptFor;
+  if (keptFor !== undefined && index <= keptFor.index && ownerNamesOf(world, id)?.includes(keptFor.application) === false)
+    return false;
   const row = world.get(volumes, id)?.row;
   if (row?.created !== undefined) return index >= row.created;
   return (
@@ -60,6 +69,12 @@ export const isOfWorkload = (world: World, id: string, index: number): boolean =
     index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity)
   );
 };
+
+/** The names that the volume's application has and had. Undefined if nothing declares the volume, and for a standalone volume. */
+export function ownerNamesOf(world: World, volume: string): readonly string[] | undefined {
+  const spec = isStandalone(volume) ? undefined : world.get(workloads, workloadOfVolume(world, volume))?.row.spec;
+  return spec && listOwnerNames(world, spec);
+}
 
 export function catalogOf(world: World, volume: string): CatalogRow {
   const row = world.get(catalogs, volume)?.row;
@@ -92,7 +107,15 @@ export function evolveCatalog(
     }
     case "VolumeBackupsListed": {
       const sized = (backup: Backup): Backup => row.backups.find(({ id }) => id === backup.id) ?? backup;
-      return { ...inRepository(row, event.location), backups: event.backups.map(sized) };
+      return {
+        ...inRepository(row, event.location),
+        backups: event.backups.map(sized),
+        ...(event.foreign && { foreign: event.foreign }),
+      };
+    }
+    case "VolumeBackupsKeptFor": {
+      const { keptFor: _keptFor, ...inUse } = row;
+      return event.application === null ? inUse : { ...row, keptFor: { application: event.application, index } };
     }
     case "VolumeBackupsVerified":
       return { ...row, verified: { at, percent: event.percent } };
@@ -108,4 +131,4 @@ export function evolveCatalog(
 }
 
 const inRepository = (row: CatalogRow, location: string): CatalogRow =>
-  row.location === location ? row : { ...row, location, backups: [], verified: null };
+  row.location === location ? row : { ...row, location, backups: [], verified: null, ...(row.foreign && { foreign: [] }) };

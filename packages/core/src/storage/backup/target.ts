@@ -29,9 +29,9 @@ export function maySeeVolume(world: World, caller: Pick<Identity, "name">, id: s
   return row !== undefined && sees(caller, row.tenant);
 }
 
-/** Whether the job must run where the volume's data is. The other kinds need only the repository, so any node can do them. */
+/** Whether the job must run where the volume's data is. The other kinds need only the repository, or data that was set aside. */
 export const needsData = (task: JobTask): boolean =>
-  isPartial(task) || !["verify", "list", "restore", "read", "drill"].includes(task.kind);
+  isPartial(task) || !["verify", "list", "restore", "read", "drill", "reclaim"].includes(task.kind);
 
 /** The folders that backups of this volume leave out, each below its top. */
 export function excludedFoldersOf(world: World, volume: string): readonly string[] {

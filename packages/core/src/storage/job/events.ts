@@ -5,8 +5,9 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax } from "./limits.ts";
+import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax } from "./limits.ts";
 import {
+  Owner,
   CaptureStep,
   SetId,
   SetStep,
@@ -22,6 +23,7 @@ import {
   VolumeId,
   CarriedSecret,
 } from "./shapes.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -61,6 +63,7 @@ export const Terms = Schema.Struct({
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. Feature level 7. */
   definition: Schema.optionalKey(WorkloadSpec),
+  owner: Schema.optionalKey(Owner),
   /** What a drill holds of its node. Feature level 7. */
   room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
   /** Of a backup or a restore: the generated secrets that go with the data. Feature level 8. */
@@ -78,6 +81,8 @@ export const VolumeJobRequested = defineEvent({
     dueAt: Schema.NullOr(Timestamp),
     vm: Schema.optionalKey(VmTask),
     set: Schema.optionalKey(SetTask),
+    /** The volume's host, if it does not answer when its data is given up. Feature level 8. */
+    absent: Schema.optionalKey(Schema.Struct({ node: NodeName, incarnation: Index })),
   },
 });
 /** No node that was asked can take it. */
@@ -96,6 +101,13 @@ export const VolumeJobSwapOrdered = defineEvent({ ...first, type: "VolumeJobSwap
 export const VolumeJobReached = defineEvent({ type: "VolumeJobReached", v: 1, level: 7, fields: { step: CaptureStep } });
 /** The job's set has passed this step. */
 export const VolumeJobPassed = defineEvent({ type: "VolumeJobPassed", v: 1, level: 7, fields: { step: SetStep } });
+/** These hosts are proven to be off, so the job may remove their locks from the repository. */
+export const VolumeJobDeadHostsNamed = defineEvent({
+  type: "VolumeJobDeadHostsNamed",
+  v: 1,
+  level: levelFor("lockReleases"),
+  fields: { hosts: listOf(text(255), deadHostsMax) },
+});
 export const VolumeJobCancelOrdered = defineEvent({ ...first, type: "VolumeJobCancelOrdered", fields: {} });
 export const VolumeJobEnded = defineEvent({
   ...first,
@@ -116,5 +128,6 @@ export const volumeJobEvents = [
   VolumeJobForgotten,
   VolumeJobReached,
   VolumeJobPassed,
+  VolumeJobDeadHostsNamed,
 ];
 export type VolumeJobEvent = EventOf<(typeof volumeJobEvents)[number]>;

@@ -33,3 +33,13 @@ export const isAllDisks = (id: string): boolean => id.endsWith(".all-disks");
 /** The generated secrets in one backup, and the size of each. They are one argument of restic, which Linux limits to 128 KiB. */
 export const carriedSecretsMax = 32;
 export const carriedSecretBytesMax = 1_024;
+
+/** The paths of one restore. */
+export const pathsMax = 32;
+export const ownerListMax = 200;
+export const deadHostsMax = 8;
+
+/** When a node set data aside, by its own clock. */
+export const asideTimePattern = /^\d{8}T\d{6}\.\d{3}Z$/;
+/** That time ends the data's name on every driver. Undefined for other leftovers, such as a former replica's copy. */
+export const asideTimeOf = (name: string): string | undefined => asideTimePattern.exec(name.split(/[-+]/).at(-1) ?? "")?.[0];

@@ -4,6 +4,9 @@ import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../k
 import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
 import {
+  asideTimePattern,
+  ownerListMax,
+  pathsMax,
   anyVolumeIdPattern,
   backupsListedMax,
   excludedMax,
@@ -47,6 +50,14 @@ export const JobTask = Schema.Union([
     backup: BackupId,
     node: optional(NodeName),
     path: optional(BackupPath),
+    /** Those besides `path`. Feature level 8. */
+    morePaths: optional(listOf(BackupPath, pathsMax - 1)),
+  }),
+  /** Goes on with the data that this node has set aside. Feature level 8. */
+  Schema.Struct({
+    kind: kind("reclaim"),
+    node: NodeName,
+    time: matching(asideTimePattern, "a time such as 20261231T054220.000Z"),
   }),
   /** Replaces the volume's data with none. Feature level 7. */
   Schema.Struct({ kind: kind("empty") }),
@@ -136,8 +147,24 @@ export const Backup = Schema.Struct({
   set: optional(SetLabel),
   /** It holds all disks of this instance, and `bytes` is their sum. Feature level 7. */
   machine: optional(text(128)),
+  /** It is of another application, whose volume had the same id. "" stands for a workload of no application. Feature level 8. */
+  madeFor: optional(text(64)),
+  /** It does not say whose it is, and is older than the volume's catalog. Feature level 8. */
+  isOwnerUnknown: optional(Schema.Boolean),
 });
 export type Backup = typeof Backup.Type;
+
+/** The volume whose backups a job makes or reads (docs/internals/storage/volume-backups.md#owners). Feature level 8. */
+export const Owner = Schema.Struct({
+  /** "" for a workload of no application. */
+  application: text(64),
+  formerNames: listOf(text(64), ownerListMax),
+  fullName: optional(text(255)),
+  /** The ids of other volumes that may have had this full name. */
+  renamedVolumes: listOf(text(255), ownerListMax),
+  /** The oldest backup that the volume's catalog saw being made. */
+  firstBackup: optional(BackupId),
+});
 
 export const Snapshot = Schema.Struct({
   name: SnapshotName,
@@ -183,6 +210,8 @@ export const Outcome = Schema.Struct({
   snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),
   /** The newest, oldest first. */
   backups: optional(listOf(Backup, backupsListedMax)),
+  /** Of a list: those of other applications under the same id. Feature level 8. */
+  foreign: optional(listOf(Backup, backupsListedMax)),
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),

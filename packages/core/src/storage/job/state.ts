@@ -15,6 +15,8 @@ export interface VolumeJobRow {
   readonly vm?: VmTask;
   /** `reached`: the last step that its node has reported. `passed`: the last one that the set has passed. */
   readonly set?: SetTask & { readonly reached?: CaptureStep; readonly passed?: SetStep };
+  /** The volume's host, if it did not answer at the request. The job fails if that host returns before the swap. */
+  readonly absent?: { readonly node: string; readonly incarnation: number };
   readonly dueAt: number | null;
   readonly requested: { readonly index: number; readonly at: number };
   readonly state: (typeof jobStates)[number];
@@ -23,7 +25,9 @@ export interface VolumeJobRow {
   readonly delay: string | null;
   readonly node: string | null;
   /** What the node is told to do, from the assignment until the job ends. `index` is the log index of the newest change to the order. */
-  readonly order: (Terms & { readonly index: number; readonly swap: Epoch | null }) | null;
+  readonly order:
+    | (Terms & { readonly index: number; readonly swap: Epoch | null; readonly deadHosts?: readonly string[] })
+    | null;
   readonly report: { readonly stamp: Stamp; readonly progress: Progress } | null;
   readonly startedAt: number | null;
   readonly endedAt: number | null;
@@ -41,7 +45,7 @@ export const parentOf = (id: string): string => id.replace(/\.[^.]*$/, "");
 export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
 export const usesRepository = ({ kind }: JobTask): boolean =>
   ["backup", "verify", "list", "restore", "read", "drill"].includes(kind);
-export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty"].includes(kind);
+export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty", "reclaim"].includes(kind);
 
 /** Whether only members and agents of feature level 7 know the task. */
 export const needsBackupTools = (task: JobTask): boolean =>
@@ -133,7 +137,7 @@ export function evolveVolumeJob(
   { index, at }: EventContext,
 ): VolumeJobRow | undefined {
   if (event.type === "VolumeJobRequested") {
-    const { id, task, tenant, dueAt, vm, set } = event;
+    const { id, task, tenant, dueAt, vm, set, absent } = event;
     const unset = {
       delay: null,
       node: null,
@@ -144,6 +148,7 @@ export function evolveVolumeJob(
       outcome: {},
       ...(vm && { vm }),
       ...(set && { set }),
+      ...(absent && { absent }),
     };
     return { volume: parentOf(id), tenant, task, dueAt, requested: { index, at }, state: "queued", cancelling: false, ...unset };
   }
@@ -169,6 +174,8 @@ export function evolveVolumeJob(
       return row.set === undefined ? row : { ...row, set: { ...row.set, reached: event.step } };
     case "VolumeJobPassed":
       return row.set === undefined ? row : { ...row, set: { ...row.set, passed: event.step } };
+    case "VolumeJobDeadHostsNamed":
+      return { ...row, order: row.order && { ...row.order, deadHosts: event.hosts } };
     case "VolumeJobCancelOrdered":
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
     case "VolumeJobEnded": {

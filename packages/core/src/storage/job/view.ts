@@ -12,6 +12,8 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
   needs: ({ vm, task, order, set }) => {
+    if (task.kind === "reclaim") return levelFor("reclaims");
+    if ("morePaths" in task) return levelFor("severalPaths");
     if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return levelFor("backupSets");
     if (needsBackupTools(task) || isVmBackupJob({ task, ...(vm && { vm }) }) || order?.exclude !== undefined)
       return levelFor("backupTools");

@@ -37,6 +37,7 @@ import { cloneSpec } from "../vm-snapshot/clone-spec.ts";
 import { volumes } from "../volume/state.ts";
 import { BackUpVm, DrillVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
 import { readerSpec, readerVolumeOf } from "./reader.ts";
+import { absentField } from "../backup/absent-node.ts";
 
 interface Subject {
   readonly world: World;
@@ -93,7 +94,7 @@ function backUpMachine(subject: Subject): Decision {
   const task: JobTask = { kind: "backup" };
   return (
     disksRefusal(subject, disks, task) ??
-    requestJob(subject.context, workload.row.spec, task, machineTaskOf(workload, slot, disks))
+    requestJob(world, subject.context, workload.row.spec, task, machineTaskOf(workload, slot, disks))
   );
 }
 
@@ -133,7 +134,7 @@ function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decis
   if (unusable !== null) return unusable;
   const vm = { ...machineTaskOf(workload, slot, disks), ...(changesDefinition && { template }) };
   const inTheWay = findJobsInTheWay(world, vm.disks[0] ?? "", task).map(({ id }) => VolumeJobCancelOrdered.of(id, {}));
-  return requestJob(context, spec, task, vm, inTheWay);
+  return requestJob(world, context, spec, task, vm, inTheWay);
 }
 
 /** A machine whose disks are on two nodes starts on neither. One whose node is lost does not run anyway, and may get back what there is. */
@@ -184,7 +185,7 @@ function restoreAsNew(world: World, command: typeof RestoreVmAs.Type, context: D
   if (unfit !== null) return unfit;
   const vm = { ...machineTaskOf({ id: name, row: { revision: 1 } }, "0", disks), isNew: true } as const;
   const stop = command.stopped === true ? [WorkloadStopped.of(name, {})] : [];
-  return requestJob(context, spec, restoreTask(from, command), vm, [...declaration.events, ...stop]);
+  return requestJob(world, context, spec, restoreTask(from, command), vm, [...declaration.events, ...stop]);
 }
 
 /** Under another name the machine may run beside its source, so it gets none of what two machines cannot share. */
@@ -255,6 +256,7 @@ function disksRefusal({ world, workload }: Subject, disks: readonly MachineDisk[
 
 /** The job is named after the first disk. `precedingEvents` go into the same entry. */
 function requestJob(
+  world: World,
   { bits }: DecideContext,
   { tenant }: WorkloadSpec,
   task: JobTask,
@@ -262,6 +264,12 @@ function requestJob(
   precedingEvents: readonly DomainEvent[] = [],
 ): Decision {
   const job = jobId(vm.disks[0] ?? "", bits);
-  const request = VolumeJobRequested.of(job, { task, tenant: tenant ?? null, dueAt: null, vm });
+  const request = VolumeJobRequested.of(job, {
+    task,
+    tenant: tenant ?? null,
+    dueAt: null,
+    vm,
+    ...absentField(world, vm.disks[0] ?? "", task),
+  });
   return { events: [...precedingEvents, request], answer: { job } };
 }

@@ -49,6 +49,7 @@ import { findMismatch } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -115,7 +116,9 @@ function orderDeletion(world: World, volume: Volume): Decision {
       `stop it first: aether workload stop ${stopTargetOf(world, user)}`,
     );
   if (row.wanted === "deleted") return nothing;
-  return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
+  return (
+    readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {}), ...keepCatalogForOwner(world, volume)] }
+  );
 }
 
 /** The replica finds its order to delete in the row, so the row stays until a replica that responds has deleted its copy too. */

@@ -11,6 +11,9 @@ import { tenants } from "../tenant/state.ts";
 import { workloads } from "../workload/state.ts";
 import type { LogSelector } from "../logs/search.ts";
 import type { LogSources } from "../logs/shapes.ts";
+import { listApplicationNames, listOwnerNames, listRenamedFrom } from "../names/application-names.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 
 type Caller = Pick<Identity, "name">;
 
@@ -35,13 +38,28 @@ export function findLogTarget(world: World, caller: Caller, name: string, onlyAp
   const isToRun = own.some(({ row }) => row.wanted === "running" && (row.outcome === null || row.nextRunAt !== null));
   const tenant = tenantOf(caller);
   const ofTenant = tenant !== undefined && { tenant, tenantSetAtMs: world.get(tenants, tenant)?.at ?? Number.MAX_SAFE_INTEGER };
+  const ofOwner = isApplication ? selectApplication(world, name, parts.length > 0) : selectOwner(world, own[0]?.row.spec);
   return {
     isApplication,
     exists: isOne || parts.length > 0,
     isOver: !isToRun && known.every(({ row }) => row.ended !== null),
-    selector: { ...ofTenant, ...(!isOne && { application: name }), names, placements: [] },
+    selector: { ...ofTenant, ...(!isOne && { application: name }), names, placements: [], ...ofOwner },
     placements: known,
   };
+}
+
+function selectOwner(world: World, spec: WorkloadSpec | undefined): Pick<LogSelector, "owners"> {
+  const owners = spec && listOwnerNames(world, spec);
+  return owners !== undefined && supports(world, "dataOwners") ? { owners } : {};
+}
+
+/** An application's former name still finds its logs, until another application has that name. */
+function selectApplication(world: World, name: string, exists: boolean): Pick<LogSelector, "owners" | "renamed"> {
+  if (!exists || !supports(world, "dataOwners")) return {};
+  const others = new Set(listRenamedFrom(world, name).map(({ row }) => row.application));
+  others.delete(name);
+  const renamed = [...others].flatMap((other) => scopedNamesIn(world, other).map(({ id }) => id));
+  return { owners: listApplicationNames(world, name), renamed };
 }
 
 /** The nodes that may have logs which no row tells of. */

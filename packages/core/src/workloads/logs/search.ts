@@ -17,6 +17,10 @@ export interface LogSelector {
   readonly application?: string;
   /** Ids of services and jobs, and names of workloads. */
   readonly names: readonly string[];
+  /** The names that their application has and had, or "" for none. A log with another is of an id's earlier holder. Level 8. */
+  readonly owners?: readonly string[];
+  /** The ids of services and jobs that were in `application` until theirs was renamed. Level 8. */
+  readonly renamed?: readonly string[];
   /** Those that the member knows to be meant. Their logs may have no labels. */
   readonly placements: readonly string[];
 }
@@ -25,6 +29,9 @@ export interface LogSelector {
 export function selectsLog(selector: LogSelector, log: { placement: string; labels: LogLabels; isLabelled: boolean }): boolean {
   const { tenant, application, scope, workload } = log.labels;
   if (selector.placements.includes(log.placement)) return true;
+  if (selector.renamed?.includes(scope) === true) return false;
+  // An instance that started below level 7 has labels without its application.
+  if (application !== null && selector.owners?.includes(application) === false) return false;
   if (selector.tenant !== undefined && selector.tenant !== tenant) return false;
   const names = log.isLabelled ? [scope, workload] : [workload, workload.replace(/-r\d+$/, "")];
   return application === selector.application || names.some((name) => selector.names.includes(name));

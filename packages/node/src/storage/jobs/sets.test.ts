@@ -180,12 +180,14 @@ describe("the backup of an application", () => {
     expect(names.toSorted()).toEqual(["blog/db.0.data", "blog/db.0.wal", "blog/db.1.data", "blog/db.1.wal", "blog/uploads"]);
   });
 
-  it("says which application it was made for, if the volume's id now belongs to another name", async () => {
+  it("stays its own after a rename, and another application's is marked", async () => {
     const site = await deployed();
     await site.backUp();
-    expect(site.sets().backups[0]?.madeFor).toBeUndefined();
     site.must("RenameApplication", "shop", { to: "blog" });
-    expect(showSets(site.world, { application: "blog" }).backups).toMatchObject([{ madeFor: "shop" }]);
+    const set = { id: "0000000b", instances: 2, inStep: true, application: "wiki" };
+    const backups = [{ id: "0000000b", at: 0, bytes: null, consistency: "frozen", set }];
+    await report(site, await ask(site, { kind: "list", from: "db.0.data" }), { outcome: { backups } });
+    expect(showSets(site.world, { application: "blog" }).backups.map(({ madeFor }) => madeFor)).toEqual(["wiki", undefined]);
   });
 
   it("is refused while a node is silent, and given up when one falls silent", async () => {

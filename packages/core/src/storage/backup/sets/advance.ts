@@ -25,6 +25,7 @@ import type { SetStep } from "../../job/shapes.ts";
 import { isHolding, isOpen, jobsOfSet, replacesData, volumeJobs, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
 import { listInStep } from "./jobs.ts";
+import { explainLapse } from "../absent-node.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -78,6 +79,8 @@ function advanceRestore(world: World, jobs: readonly VolumeJob[], swaps: Swaps):
     return [...endOthers(jobs, ended), ...pass(jobs, mayHaveSwapped ? "stopped" : "ended")];
   }
   if (jobs.some(({ row }) => row.state !== "staged" || row.cancelling)) return [];
+  // The review of that job's volume fails it, and so the set.
+  if (jobs.some(({ row }) => explainLapse(world, row) !== null)) return [];
   // While the swap would wait for a fence, the other instances may as well serve.
   if (passed === undefined) return jobs.some((job) => hasSilentUser(world, job)) ? [] : pass(jobs, "staged");
   if (jobs.some((job) => swaps.findObstacle(world, job) !== null)) return [];

@@ -11,7 +11,6 @@ import { fullNameOf } from "../../../workloads/names/names.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobCancelOrdered } from "../../job/events.ts";
-import { keptSnapshotName } from "../../job/limits.ts";
 import type { JobTask } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
@@ -21,6 +20,7 @@ import { cancelAll, pass } from "./advance.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
 import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf } from "./jobs.ts";
 import { listKnownSets, listMembers, membersMax, servicesOf, type KnownSet, type Member, type Scope } from "./scope.ts";
+import { undoTaskOf } from "../set-aside.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
 type ScopedCommand = { readonly id: string; readonly service?: string };
@@ -102,7 +102,7 @@ function decideRestore(
 
   const taskOf = (volume: string): JobTask =>
     command.undo === true
-      ? { kind: "rollback", name: keptSnapshotName(command.backup) }
+      ? undoTaskOf(world, volume, command.backup)
       : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
   const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
   if (refusal !== undefined) return refusal;

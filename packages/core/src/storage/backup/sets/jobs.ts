@@ -15,6 +15,7 @@ import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { membersMax, scopeOfVolume, type Member } from "./scope.ts";
+import { absentField } from "../absent-node.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
 export const setIdOf = (bits: string): string => bits.slice(0, 8);
@@ -42,7 +43,8 @@ export function requestJob(
   const workload = isApplicationVolume(world, volume) ? {} : { workload: workloadOfVolume(world, volume) };
   const application = scopeOfVolume(world, volume)?.application;
   const set = { id, instances: owner?.instances ?? 0, inStep, ...workload, ...(application !== undefined && { application }) };
-  return VolumeJobRequested.of(`${volume}.${id}`, { task, tenant: specOfVolume(world, volume)?.tenant ?? null, dueAt, set });
+  const tenant = specOfVolume(world, volume)?.tenant ?? null;
+  return VolumeJobRequested.of(`${volume}.${id}`, { task, tenant, dueAt, set, ...absentField(world, volume, task) });
 }
 
 /** Why no set of these volumes can be backed up now, or null. */

@@ -28,7 +28,8 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
   if (scope === undefined || Object.keys(rules).length === 0) return [];
   const kept = [scope, { application: scope.application }].flatMap((each) => {
     const whole = listKnownSets(world, listMembers(world, each).members).filter(({ missing }) => missing.length === 0);
-    return applyRules(whole, rules).filter(({ backups }) => backups.has(volume));
+    const own = whole.filter(({ backups }) => backups.get(volume)?.madeFor === undefined);
+    return applyRules(own, rules).filter(({ backups }) => backups.has(volume));
   });
   return [...new Set(kept.map(({ id }) => id))];
 }

@@ -9,12 +9,13 @@ import { noJob } from "../decide.ts";
 import { planRestore } from "../replaced-data.ts";
 import { JobShown } from "../shapes.ts";
 import { showJob } from "../show.ts";
-import { listSnapshots } from "../target.ts";
+import { listUndos } from "../set-aside.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication, restoreFields, scopeFields } from "./commands.ts";
 import { backupRefusal, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
 import { findHoldOn } from "./jobs.ts";
 import { listKnownSets, listMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
 import { SetsShown, type SetShown } from "./shapes.ts";
+import { listApplicationNames } from "../../../workloads/names/application-names.ts";
 
 const params = { name: Schema.String };
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
@@ -95,7 +96,8 @@ function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
   const { id, at, missing } = known;
   const backups = [...known.backups.values()];
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
-  const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && name !== scope.application);
+  const ownNames = listApplicationNames(world, scope.application);
+  const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && !ownNames.includes(name));
   return {
     id,
     at,
@@ -111,11 +113,9 @@ function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
 const showObstacle = (refusal: Rejection | null): SetShown["obstacle"] =>
   refusal && { message: refusal.message, hint: refusal.hint ?? "" };
 
-/** The jobs of one restore give their snapshots the same name, which ends in the restore's id. */
+/** The ids of all jobs of one restore end in the restore's id. */
 function findUndo(world: World, members: readonly Member[]): SetsShown["undo"] {
-  const [first = [], ...others] = members.map(({ volume }) =>
-    listSnapshots(world, volume).filter(({ keptUntil }) => keptUntil !== undefined),
-  );
-  const common = first.findLast(({ name }) => others.every((snapshots) => snapshots.some((each) => each.name === name)));
-  return common === undefined ? null : { id: common.name.slice(-8), at: common.at };
+  const [first = [], ...others] = members.map(({ volume }) => listUndos(world, volume));
+  const common = first.findLast(({ id }) => others.every((undos) => undos.some((each) => each.id === id)));
+  return common === undefined ? null : { id: common.id, at: common.at };
 }

@@ -95,10 +95,10 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
 /** Oldest first. */
 export function listKnownSets(world: World, members: readonly Member[]): readonly KnownSet[] {
   const labelled = members.flatMap((member) => {
-    const { location, backups } = catalogOf(world, member.volume);
+    const { location, backups, foreign = [] } = catalogOf(world, member.volume);
     const isPresentRepository = location === resolveBackupPolicy(world, member.volume).repository?.location;
     return isPresentRepository
-      ? backups.flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set }))
+      ? [...foreign, ...backups].flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set }))
       : [];
   });
   const sets = Array.from(

@@ -12,7 +12,7 @@ export const SetShown = named(
   Schema.Struct({
     id: Text,
     at: Count,
-    /** Set if it is of an application with another name, whose volumes had the same ids. It is restored only by its id. */
+    /** Set if it is of another application, whose volumes had the same ids. It is restored only by its id. */
     madeFor: Schema.optionalKey(Text),
     /** Null if the size of one volume's backup is not known. */
     bytes: Schema.NullOr(Count),

@@ -13,4 +13,5 @@ export const samples = [
   events.VolumeSnapshotsListed.of(id, { node: "a1", snapshots: [{ name: "old", at, consistency: "frozen", scheduled: false }] }),
   events.VolumeBackupsForgotten.of(id, {}),
   events.VolumeRepositoryOpened.of(id, { location, secret: "backup/password" }),
+  events.VolumeBackupsKeptFor.of(id, { application: "blog" }),
 ];

@@ -2,6 +2,7 @@
 import { bytesOf } from "@aether/core/internal/storage/job/backup-path";
 import { asCount, parseMessage } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 
 export interface Entry {
   readonly path: string;
@@ -22,8 +23,10 @@ const types: ReadonlyMap<unknown, Entry["type"]> = new Map([
 export const octal = (bytes: string): string =>
   bytes.replaceAll(/[^]/g, (byte) => `\\${byte.charCodeAt(0).toString(8).padStart(3, "0")}`);
 
-/** Has restic get these bytes as its last argument. The x keeps the shell from dropping a newline at the end. */
-export const withLastArgument = (bytes: string) => ['last=$(printf "$0x"); exec "$@" "${last%x}"', octal(bytes)] as const;
+const lastArgumentsScript = embed(import.meta.url, "./last-arguments.sh");
+
+/** Has restic get these bytes as its last arguments. */
+export const withLastArguments = (...all: readonly string[]) => [lastArgumentsScript, all.map(octal).join(" ")] as const;
 
 /**
  * The entry at `path` itself, unless that is the top, and then what a folder holds. restic's JSON replaces each byte that is no UTF-8, and
@@ -32,7 +35,7 @@ export const withLastArgument = (bytes: string) => ['last=$(printf "$0x"); exec 
  */
 export async function* listEntries(restic: Restic, id: string, path: string, isRecursive: boolean): AsyncGenerator<Entry> {
   const words = ["ls", "--no-lock", "--quiet", ...(isRecursive ? ["--recursive"] : [])];
-  const list = (more: readonly string[]) => linesOf(restic.output([...words, ...more, id], withLastArgument(`/${path}`)));
+  const list = (more: readonly string[]) => linesOf(restic.output([...words, ...more, id], withLastArguments(`/${path}`)));
   const plain = list([]);
   let linesToSkip = 0;
   try {

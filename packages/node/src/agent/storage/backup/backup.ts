@@ -15,7 +15,7 @@ import { packSecrets } from "./generated-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
-import { backupsFor } from "./machine-tags.ts";
+import { backupsFor, ownerTags } from "./ownership.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
@@ -171,10 +171,13 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     isLive && tenant !== null ? inFolderWithoutLinks : inFolder,
     exclude,
   );
-  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`, ...setTags(set, fullName)].flatMap((tag) => [
-    "--tag",
-    tag,
-  ]);
+  const tags = [
+    `cluster=${cluster}`,
+    `job=${job.id}`,
+    `consistency=${consistency}`,
+    ...ownerTags(job.order),
+    ...setTags(set, fullName),
+  ].flatMap((tag) => ["--tag", tag]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.
   const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
   const secrets = await packSecrets(job, restic);

@@ -61,6 +61,8 @@ async function setUp(files: readonly string[], exclude?: readonly string[]) {
     read: (name: string): string => fs.readFileSync(at(name), "utf8"),
     restore: (name?: string, changes: Partial<JobOrder> = {}) =>
       start({ kind: "restore", from: volume, backup, ...(name !== undefined && { path: name }) }, changes).outcome,
+    restoreAll: (first: string, ...morePaths: readonly string[]) =>
+      start({ kind: "restore", from: volume, backup, path: first, morePaths }).outcome,
     async list(name = "", action: BackupRequest["action"] = "list"): Promise<readonly string[]> {
       const lines = (await ask(action, name)).toString().split("\n").slice(0, -1);
       return lines
@@ -137,6 +139,18 @@ describe.skipIf(pathOf("restic") === undefined)("with restic", { timeout: 120_00
     ]);
     await site.start({ kind: "rollback", name: "kept" }).outcome;
     expect([site.read("a/b/one"), site.read("a/b/since")]).toEqual(["new", "new"]);
+  });
+
+  it("several paths are restored at once, and a database's journals are restored or removed with it", async () => {
+    const site = await setUp(["store-wal", "notes", "a b/c", "other"]);
+    site.write("store", "SQLite format 3\0".padEnd(2 ** 20));
+    await site.backUp();
+    for (const name of ["store-wal", "store-shm", "store-journal", "notes-journal", "a b/c", "other"]) site.write(name, "new");
+    expect(await site.restoreAll("a b/c", "store-shm", "store", "notes", "a b")).toEqual({});
+    expect(fs.readdirSync(site.at(""))).toEqual(["a b", "notes", "notes-journal", "other", "store", "store-wal"]);
+    expect(site.read("store-wal")).toBe("old store-wal");
+    expect(site.read("a b/c")).toBe("old a b/c");
+    expect(site.read("other")).toBe("new");
   });
 
   it("no link is followed out of the volume, neither one in the backup nor one made since", async () => {

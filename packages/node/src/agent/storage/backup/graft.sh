@@ -1,7 +1,7 @@
 # Puts one file or folder of a tree at the same path in another, and follows no link.
-# Arguments: the source's top, the target's top, the path for printf, and "copy" or "move". The shell enters each folder of the source and
-# checks where it has arrived, because a copy at rest may still be writing there. Nothing else can write to the target. Parents that the
-# target lacks get the owner and mode that they have in the source.
+# Arguments: the source's top, the target's top, the path for printf, "copy" or "move", and the endings of the files that go with it.
+# The shell enters each folder of the source and checks where it has arrived, because a copy at rest may still be writing there. Nothing else
+# can write to the target. Parents that the target lacks get the owner and mode that they have in the source.
 
 set -e
 # The x keeps a line break at the end of the name.
@@ -23,6 +23,10 @@ while :; do
     chmod --reference=. -- "$to"
   fi
 done
-rm -rf -- "$to"
-if [ "$4" = move ]; then mv -T -- "./$name" "$to"; else cp -a --reflink=auto -T -- "./$name" "$to"; fi
+for ending in "" $5; do
+  source=./$name$ending
+  rm -rf -- "$to$ending"
+  [ -z "$ending" ] || [ -e "$source" ] || [ -L "$source" ] || continue
+  if [ "$4" = move ]; then mv -T -- "$source" "$to$ending"; else cp -a --reflink=auto -T -- "$source" "$to$ending"; fi
+done
 echo "done"

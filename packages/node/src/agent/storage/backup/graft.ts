@@ -9,8 +9,18 @@ export type Grafted = "done" | "missing" | "blocked";
 
 const script = embed(import.meta.url, "./graft.sh");
 
-/** `path` is bytes in a latin1 string, without "..". What the target has at that path is deleted. */
-export async function graft(from: string, to: string, path: string, how: "copy" | "move", signal: AbortSignal): Promise<Grafted> {
-  const printed = await runTool("sh", ["-c", script, "sh", from, to, octal(path), how], { ...slow, signal });
+/**
+ * `path` is bytes in a latin1 string, without "..". What the target has at that path is deleted. The same goes for the path with each of the
+ * `endings`, which the source need not have.
+ */
+export async function graft(
+  from: string,
+  to: string,
+  path: string,
+  how: "copy" | "move",
+  signal: AbortSignal,
+  endings: readonly string[] = [],
+): Promise<Grafted> {
+  const printed = await runTool("sh", ["-c", script, "sh", from, to, octal(path), how, endings.join(" ")], { ...slow, signal });
   return printed.trim() as Grafted;
 }

@@ -52,6 +52,8 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   execution.stdin.end();
   for (const output of outputs)
     output.on("data", (chunk: Buffer) => (printed = (printed + chunk.toString()).slice(-loggedCharsMax)));
+  let hasComplained = false;
+  execution.stderr.once("data", () => (hasComplained = true));
   const late = AbortSignal.timeout(hookTimeoutMs);
   const over = Promise.withResolvers<null>();
   const listener = addAbortListener(AbortSignal.any([late, ...(signal ? [signal] : [])]), () => {
@@ -60,10 +62,12 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   });
   const code = await Promise.race([execution.exited, over.promise]).finally(() => listener[Symbol.dispose]());
   signal?.throwIfAborted();
-  if (code === 0) return;
   await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(200)]);
   const log = job.logFile(task?.id ?? "");
-  if (log !== undefined && printed !== "") appendNote(log, `the ${name} hook printed: ${printed.trimEnd()}`);
+  // A pipe ends with the code of its last command, so the failure of an earlier one shows only in the standard error.
+  const isSuspect = code !== 0 || hasComplained;
+  if (log !== undefined && printed !== "" && isSuspect) appendNote(log, `the ${name} hook printed: ${printed.trimEnd()}`);
+  if (code === 0) return;
   const why = late.aborted ? `took more than ${spanText(hookTimeoutMs)}; raise hook_timeout` : `exited with code ${code}`;
   throw new Error(`the ${name} hook ${why}; its output is in: aether logs ${task?.workload}.${task?.slot}`);
 }

@@ -26,14 +26,16 @@ import type { Slots } from "../../workloads/tasks/slots.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
 import { backUp, backupSnapshot } from "./backup.ts";
 import { runAfterHook } from "./hooks.ts";
-import { writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
+import { arrivingBy, writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
 import { noteKeptData } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { Restic } from "./restic.ts";
 import { read } from "./read.ts";
 import { ReaderSlot } from "./reader.ts";
-import { empty, restore, restorePath } from "./restore.ts";
+import { reclaim } from "./reclaim.ts";
+import { restorePaths } from "./restore-paths.ts";
+import { empty, restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { resolveSecret } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
@@ -168,7 +170,7 @@ export class JobRunner {
       await this.#save({});
       await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job));
       // If the node held the volume's replica before the restore, that copy is obsolete now.
-      for (const { volume } of job.order.task.kind === "restore" ? writtenBy(job.order) : [])
+      for (const { volume } of arrivingBy(job.order))
         await removeTree(replicaFolder(volumeFolder(this.#ports.folder.path, volume)));
     } catch (error) {
       const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
@@ -219,6 +221,7 @@ export class JobRunner {
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(ports.folder.path, "restic-cache"),
           signal: own,
+          deadHosts: () => this.#order.deadHosts ?? [],
           onLocked: (host) =>
             this.#reportProgress({ step: `waiting for a lock of ${host}; if it is dead: restic unlock --remove-all` }),
         }),
@@ -255,7 +258,7 @@ export class JobRunner {
       const { place, files } = await this.#locate(volume);
       await claimEpoch(place, swap, files);
     }
-    for (const { volume, driver } of this.#order.task.kind === "restore" ? writtenBy(this.#order) : [])
+    for (const { volume, driver } of arrivingBy(this.#order))
       if (!isShared(driver)) await notePromotion(this.#ports.folder.path, volume, swap);
     signal.throwIfAborted();
   }
@@ -349,7 +352,10 @@ async function carryOut(job: Job): Promise<void> {
     case "list":
       return list(job, task.from);
     case "restore":
-      return task.path === undefined ? restore(job, task.from, task.backup) : restorePath(job, task.from, task.backup, task.path);
+      if (task.path === undefined) return restore(job, task.from, task.backup);
+      return restorePaths(job, task.from, task.backup, [task.path, ...(task.morePaths ?? [])]);
+    case "reclaim":
+      return reclaim(job, task.time);
     case "read":
       return read(job, task.from, task.backup, task.disk);
     case "empty":

@@ -76,6 +76,10 @@ export interface Job extends Instances, VolumeAccess {
 export const writtenBy = (order: JobOrder): readonly JobVolume[] =>
   order.disks?.map((disk, at) => ({ ...disk, volume: order.vm?.clone?.disks[at] ?? disk.volume })) ?? [order];
 
+/** The volumes that the job may bring to this node from another. */
+export const arrivingBy = (order: JobOrder): readonly JobVolume[] =>
+  ["restore", "reclaim"].includes(order.task.kind) ? writtenBy(order) : [];
+
 /** These take a snapshot, and roll back to one, without a copy that could be made ahead. */
 export const isPooled = ({ driver }: JobVolume): boolean => ["zfs", "lvm", "drbd"].includes(driver);
 

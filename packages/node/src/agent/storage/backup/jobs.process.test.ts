@@ -403,6 +403,12 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     expect([await node.restore(backup), node.read()]).toEqual([{}, "first"]);
   });
 
+  it("the error of a command inside a hook's pipe is in the instance's log", async () => {
+    const node = new Node();
+    await node.backup({ policy: { ...node.policy, before: sh("nosuchdump | cat >dump") } });
+    expect(node.read(join(node.folder, "log"))).toMatch(/the before hook printed: .*nosuchdump/);
+  });
+
   it("the second hook runs after a failed backup, a failed or slow first hook and a cancellation", async () => {
     const node = new Node();
     const hooked = (before: string, more = {}) => ({

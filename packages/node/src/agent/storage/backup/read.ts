@@ -4,7 +4,7 @@ import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@ae
 import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job/limits";
 import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { findEntry, listEntries, withLastArgument, type Entry } from "./backup-files.ts";
+import { findEntry, listEntries, withLastArguments, type Entry } from "./backup-files.ts";
 import { excludedIn, LeftOut, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
 import type { Job } from "./job.ts";
 import type { Reader } from "./reader.ts";
@@ -106,7 +106,7 @@ async function* archive(restic: Restic, source: Source, path: string): AsyncGene
   if (entry.type !== "file" && entry.type !== "folder")
     throw new NotInBackup(`${formatBackupPath(path)} is no file or folder; take the folder that holds it`);
 
-  const dump = restic.output(["dump", "--no-lock", source.id], withLastArgument(`/${path}`));
+  const dump = restic.output(["dump", "--no-lock", source.id], withLastArguments(`/${path}`));
   const header = { mode: entry.mode, mtimeS: Math.floor(entry.modifiedAt / 1_000) };
   if (entry.type === "file") {
     yield tarHeader({ ...header, name: "./file", size: entry.bytes });

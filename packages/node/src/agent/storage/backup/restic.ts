@@ -24,6 +24,8 @@ export interface ResticSetting {
   readonly signal: AbortSignal;
   /** Called while restic waits for another user's lock on the repository. `host` is the name of that user's host. */
   readonly onLocked: (host: string) => void;
+  /** The names of the hosts that are proven to be off by now. */
+  readonly deadHosts?: () => readonly string[];
 }
 
 export interface Call {
@@ -74,6 +76,15 @@ const killMs = 5_000;
 const errorCharsMax = 64 * 1024;
 const outputCharsMax = 64 * 2 ** 20;
 
+/**
+ * restic cannot remove one lock, and `--remove-all` would take those of living jobs too. But a lock of its own host is stale if the lock's
+ * process is gone (`Stale` in its internal/restic/lock.go). So restic gets the dead host's name, in namespaces that have no other process.
+ */
+function asHost(host: string): NonNullable<Call["through"]> {
+  const user = process.getuid?.() === 0 ? "" : "--map-root-user";
+  return [`exec unshare ${user} --uts --pid --kill-child sh -c 'hostname -- "$0" && exec "$@"' "$0" "$@"`, host];
+}
+
 export class Restic {
   readonly #setting: ResticSetting;
   readonly #environment: Record<string, string>;
@@ -121,6 +132,9 @@ export class Restic {
         holder = lockHolderIn(fatalOf(error));
       }
       await this.#once(["unlock"], {});
+      // restic names only one of the locks. A node that may make no namespaces waits for a dead host's, as for any other.
+      for (const host of this.#setting.deadHosts?.() ?? [])
+        await this.#once(["unlock"], { through: asHost(host) }).catch(() => undefined);
       // `unlock` removes only stale locks. Try again at once, and wait only if the lock is still there.
       if (tries === 0) continue;
       this.#setting.onLocked(holder);

@@ -1,21 +1,19 @@
-/** Stages new data beside the volume: a backup, one path of it, or nothing. The driver swaps it in when the leader has ordered that. */
-import { randomUUID } from "node:crypto";
+/** Stages new data beside the volume: a backup, or nothing. The driver swaps it in when the leader has ordered that. */
 import { join } from "node:path";
-import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
+import { formatBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { noData, type Disk } from "../drivers/content.ts";
-import { copyTree, removeFolder } from "../drivers/folder-content.ts";
+import type { Disk } from "../drivers/content.ts";
 import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { findEntry, withLastArgument } from "./backup-files.ts";
-import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
+import { excludedIn } from "./exclusions.ts";
 import { unpackSecrets } from "./generated-secrets.ts";
 import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, type Job } from "./job.ts";
-import { backupsFor, disksOf } from "./machine-tags.ts";
+import { disksOf } from "./machine-tags.ts";
+import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import type { Call, Restic } from "./restic.ts";
@@ -54,46 +52,6 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   await notes.set("began", null);
 }
 
-/**
- * The new data is a copy of the present data, in which one file or folder is as in the backup. The copy is made when the instance has
- * stopped. So the swap is that of any restore: it is whole or not at all, and can be undone.
- */
-export async function restorePath(job: Job, from: string, backup: string, written: string): Promise<void> {
-  const { volume, sizeBytes } = job.order;
-  const path = parseBackupPath(written);
-  if (!path) throw new Error("the path must lie below the top of the volume");
-  const driver = await job.driver();
-  if (!(await driver.has(volume))) throw noData(volume);
-  const restic = await job.restic();
-  const source = await findBackup(job, restic, from, backup);
-  if (source.tags.has("empty") || (await findEntry(restic, source.id, path)) === undefined) {
-    const { message } = notInBackup(source, path);
-    throw new Error(`${message}; see: aether volume backup show ${volume} --backup ${source.id.slice(0, 8)}`);
-  }
-  await driver.replace(volume, sizeBytes, "folder", async (stage) => {
-    const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
-    job.say({ step: "restoring and verifying" });
-    await job.withRoom(async (signal) => {
-      const through = withLastArgument(`--include=/${literalPattern(path)}`);
-      await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });
-    });
-    await job.awaitSwap();
-    const present = await driver.attachReader(volume);
-    await job.withRoom((signal) => copyTree(present.path, stage.path, signal));
-    const grafted = await graft(downloaded, stage.path, path, "move", job.signal);
-    if (grafted === "missing") throw new Error(`restic has not restored ${formatBackupPath(path)}`);
-    if (grafted === "blocked")
-      throw new Error(`a link or a file stands where ${formatBackupPath(path)} has a folder; restore that folder instead`);
-    await removeFolder(downloaded);
-    await keepExcluded(
-      job,
-      excludedIn(source).filter((folder) => isBelow(folder, path)),
-      stage.path,
-    );
-    await keepReplacedData(job, job.order);
-  });
-}
-
 /** The top folder keeps its owner and mode, which a container may have set. */
 export async function empty(job: Job): Promise<void> {
   const { volume, sizeBytes } = job.order;
@@ -109,7 +67,7 @@ export async function empty(job: Job): Promise<void> {
 }
 
 /** Copies the folders that the backup has left out from the present data, because the restore would otherwise delete them. */
-async function keepExcluded(job: Job, folders: readonly string[], stage: string): Promise<void> {
+export async function keepExcluded(job: Job, folders: readonly string[], stage: string): Promise<void> {
   if (folders.length === 0) return;
   const driver = await job.driver();
   const present = (await driver.has(job.order.volume)) ? await driver.attachReader(job.order.volume) : undefined;
@@ -127,7 +85,7 @@ async function keepExcluded(job: Job, folders: readonly string[], stage: string)
 export async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
   const { volume } = job.order;
   job.say({ step: "reading the repository" });
-  const [stored, other] = backupsFor(job.order, await restic.list(), from).filter(({ id }) => id.startsWith(backup));
+  const [stored, other] = claimBackups(job.order, await restic.list(), from).filter(({ id }) => id.startsWith(backup));
   if (stored !== undefined && other === undefined) return stored;
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);
@@ -177,7 +135,7 @@ async function listMachineFiles(restic: Restic, id: string): Promise<readonly st
 }
 
 /** `--sparse` came with restic 0.15. */
-async function restoreFiles(job: Job, restic: Restic, id: string, path: string, call: Call): Promise<void> {
+export async function restoreFiles(job: Job, restic: Restic, id: string, path: string, call: Call): Promise<void> {
   const words = ["restore", id, "--target", path, "--verify"];
   if ((await restic.run(["help", "restore"])).includes("--sparse")) return void (await restic.read([...words, "--sparse"], call));
   await restic.read(words, call).catch((error: Error) => {

@@ -2,7 +2,8 @@
 import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { hostOf, type Job } from "./job.ts";
-import { backupsFor, machineOf, volumesOf } from "./machine-tags.ts";
+import { machineOf, volumesOf } from "./machine-tags.ts";
+import { applicationOf, backupsFor, claimBackups, isRemovable, type Claimed } from "./ownership.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
@@ -10,7 +11,9 @@ export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
   const all = await listIfThere(await job.restic());
-  job.outcome.backups = listed(backupsFor(job.order, all, from));
+  const claimed = claimBackups(job.order, all, from);
+  job.outcome.backups = listed(claimed.filter(({ ownership }) => ownership !== "foreign"));
+  if (job.order.owner !== undefined) job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
   // Whoever asks for a machine is told of the other machines, and whoever asks for a volume of the other volumes.
   const volumes = all.flatMap((stored) => volumesOf(stored, tenant)).filter((volume) => isAllDisks(volume) === isAllDisks(from));
   job.outcome.others = [...new Set(volumes)]
@@ -24,36 +27,38 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const restic = await job.restic();
   const percent = isUpkeep ? policy.verifyPercent : 100;
   const own = ["--host", hostOf(vm?.instance ?? volume, tenant)];
+  const from = vm === undefined ? volume : allDisksOf(vm.instance);
   job.say({ step: `verifying, with ${percent}% of the data` });
   await restic.run(["check", ...(percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`])]);
   job.outcome.verifiedPercent = percent;
   const rules = Object.entries(policy.keep).flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
   if (isUpkeep && rules.length > 0) {
     job.say({ step: "removing old backups" });
-    const scope = retentionScope(job.order, await restic.list(...own));
+    const scope = retentionScope(job.order, await restic.list(...own), from);
     if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, "--prune"]);
   }
-  job.outcome.backups = listed(backupsFor(job.order, await restic.list(), vm === undefined ? volume : allDisksOf(vm.instance)));
+  job.outcome.backups = listed(backupsFor(job.order, await restic.list(), from));
 }
 
 /**
  * The options of `restic forget` that say which backups the rules apply to, or null for none. The rules go by dates, so a backup that is
  * dated in the future would count as the newest for ever, and push out good ones. It is left out, and stays. The last backup that a job
  * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names.
+ * The backups of the id's earlier holders are left out too.
  */
-function retentionScope(
-  { cluster, at, lastBackup, keptSets = [] }: JobOrder,
-  stored: readonly Stored[],
-): readonly string[] | null {
+function retentionScope(order: JobOrder, stored: readonly Stored[], from: string): readonly string[] | null {
+  const { cluster, at, lastBackup, keptSets = [] } = order;
   const ours = stored.filter(({ tags }) => tags.get("cluster") === cluster);
   const jobTagsOf = (backups: readonly Stored[]) =>
     backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
   const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
   const protection = [...jobTagsOf(last), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
-  const misdated = new Set(jobTagsOf(ours.filter((backup) => backup.at > at)));
-  if (ours.every((backup) => backup.at <= at)) return ["--tag", `cluster=${cluster}`, ...protection];
+  const removable = claimBackups(order, ours, from).filter((backup) => backup.at <= at && isRemovable(order, backup));
+  if (removable.length === ours.length) return ["--tag", `cluster=${cluster}`, ...protection];
+  const removableIds = new Set(removable.map(({ id }) => id));
+  const spared = new Set(jobTagsOf(ours.filter(({ id }) => !removableIds.has(id))));
   // restic selects by tags alone. A backup is selected if it has all the tags of any one option.
-  const selection = jobTagsOf(ours).flatMap((tag) => (misdated.has(tag) ? [] : ["--tag", `cluster=${cluster},${tag}`]));
+  const selection = jobTagsOf(ours).flatMap((tag) => (spared.has(tag) ? [] : ["--tag", `cluster=${cluster},${tag}`]));
   return selection.length === 0 ? null : [...selection, ...protection];
 }
 
@@ -63,9 +68,14 @@ export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promi
     throw error;
   });
 
-export const listed = (stored: readonly Stored[]) =>
+export const listed = (stored: readonly Claimed[]) =>
   stored.slice(-backupsListedMax).map((each) => {
     const machine = machineOf(each);
-    const labels = { ...setLabelOf(each), ...(machine && { machine }) };
+    const labels = {
+      ...setLabelOf(each),
+      ...(machine && { machine }),
+      ...(each.ownership === "unknown" && { isOwnerUnknown: true }),
+      ...(each.ownership === "foreign" && { madeFor: applicationOf(each)?.slice(0, 64).toWellFormed() ?? "" }),
+    };
     return { id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each), ...labels };
   });

@@ -192,7 +192,7 @@ async function shouldLink({ order: { vm } }: Job, driver: DiskDriver, volume: st
 }
 
 /** A new device reads as zeros, so zeros are not written, and a thin one stays thin. */
-async function copyDisk(from: Disk, to: Disk, keepsTpm: boolean, signal: AbortSignal): Promise<void> {
+export async function copyDisk(from: Disk, to: Disk, keepsTpm: boolean, signal: AbortSignal): Promise<void> {
   if (from.type === "device") {
     const words = ["convert", "-n", "--target-is-zero", "-f", "raw", "-O", "raw", from.path, to.path];
     return void (await runTool("qemu-img", words, { ...slow, signal }));

@@ -91,6 +91,7 @@ export class DrbdDriver implements DiskDriver {
   }
 
   setAside = (id: string, time: string): Promise<void> => this.#withDevice(id, (device) => device.setAside(time));
+  openAside = (id: string, time: string) => this.#lvm.openAside(dataOf(id), time);
   listAside = (id: string) => this.#lvm.listAside(dataOf(id));
 
   /** The device mapper cannot freeze a file system above DRBD, so a snapshot is as after a power cut. */

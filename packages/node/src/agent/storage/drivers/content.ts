@@ -53,6 +53,8 @@ export interface VolumeContent {
   listSnapshots(id: string): Promise<readonly Snapshot[]>;
   /** One reader at a time. A driver that has to copy does so inside `hold`. */
   openSnapshot(id: string, name: string, hold?: Hold): Promise<OpenSnapshot>;
+  /** The same for the data that this node set aside at that time. */
+  openAside?(id: string, time: string, hold: Hold): Promise<OpenSnapshot>;
   /** Also succeeds for a snapshot that does not exist, or that a crash has left open. */
   deleteSnapshot(id: string, name: string): Promise<void>;
   /** Makes what `linkClone` needs of the snapshot, unless that is there. Only a driver that has to copy for it has this. */
@@ -97,6 +99,7 @@ export function checkedName(name: string): string {
 }
 
 export const noSnapshot = (id: string, name: string): Error => new Error(`the volume ${id} has no snapshot ${name}`);
+export const noAside = (id: string, time: string): Error => new Error(`the data of ${id} that was set aside at ${time} is gone`);
 export const noData = (id: string): Error => new Error(`the data of volume ${id} is missing`);
 
 export async function hasSnapshot(content: VolumeContent, id: string, name: string): Promise<boolean> {

@@ -4,14 +4,15 @@
  */
 import { join } from "node:path";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
-import { markFolder, type MarkFiles } from "./epoch-mark.ts";
+import { childProcesses, markFolder, type MarkFiles } from "./epoch-mark.ts";
 
 /**
- * `tenant`: "" for none. `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. `incoming`: the migration
+ * `tenant` and `application`: "" for none.
+ * `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. `incoming`: the migration
  * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
  * `times`: "trusted" while a backup may skip the files whose times have not changed (backup/mapped-files.ts).
  */
-type Key = "tenant" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | "times" | MigrationKey;
+type Key = "tenant" | "application" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | "times" | MigrationKey;
 /** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 
@@ -21,6 +22,10 @@ type Located = { readonly place: string; readonly files: MarkFiles };
 export const migrationNotesFolder = (place: string, { driver }: Storage): string => `${place}@migration-${driver}`;
 export const migrationNotes = (at: Located, storage: Storage): DataNotes =>
   new DataNotes(at, migrationNotesFolder(at.place, storage));
+
+/** Whose the data is that was set aside at that time. These notes outlive the volume, as that data does. */
+export const asideNotes = (place: string, time: string): DataNotes =>
+  new DataNotes({ place, files: childProcesses }, `${place}@owner-${time}`);
 
 export class DataNotes {
   readonly #folder: string;
@@ -59,8 +64,18 @@ export async function refuseForeignData(notes: DataNotes, id: string, tenant: st
   const owners = await notes.values("tenant");
   const own = tenant ?? "";
   if (owners.includes(own) || (owners.length === 0 && !needsNote)) return;
-  throw new Error(
-    `an earlier volume ${id} of another owner has left its data; give this one another name, ` +
-      `or have an operator delete that data, or hand it over by making the file ${notes.fileOf("tenant", own)}`,
-  );
+  throw leftByAnother(id, notes.fileOf("tenant", own));
 }
+
+/** The same for another application. `names`: those that the volume's application has and had. Data without a note passes. */
+export async function refuseOtherApplication(notes: DataNotes, id: string, names: readonly string[]): Promise<void> {
+  const owners = await notes.values("application");
+  if (owners.length === 0 || owners.some((owner) => names.includes(owner))) return;
+  throw leftByAnother(id, notes.fileOf("application", names[0] ?? ""));
+}
+
+const leftByAnother = (id: string, note: string): Error =>
+  new Error(
+    `an earlier volume ${id} of another owner has left its data; give this one another name, ` +
+      `or have an operator delete that data, or hand it over by making the file ${note}`,
+  );

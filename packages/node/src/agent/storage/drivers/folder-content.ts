@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
+import { noAside, checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
 import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";
 
@@ -19,6 +19,7 @@ const trashFolder = (place: string): string => `${place}@trash`;
 /** Restored data that is complete and synced. It counts as the volume from the moment that it has this name. */
 export const restoredFolder = (place: string): string => `${place}@restored`;
 export const replicaFolder = (place: string): string => `${place}@replica`;
+export const asideFolder = (place: string, time: string): string => `${place}@aside-${time}`;
 export const companionsOf = (place: string): readonly string[] =>
   [restoredFolder, snapshotsFolder, scratchFolder, trashFolder, replicaFolder].map((of) => of(place));
 
@@ -67,6 +68,12 @@ export abstract class FolderContent implements VolumeContent {
     const path = join(snapshotsFolder(place), checkedName(name), "data");
     await finishRestore(place);
     if (!(await isFolder(path))) throw noSnapshot(id, name);
+    return { type: "folder", path, close: () => Promise.resolve() };
+  }
+
+  async openAside(id: string, time: string): Promise<OpenSnapshot> {
+    const path = asideFolder(await this.locate(id), time);
+    if (!(await isFolder(path))) throw noAside(id, time);
     return { type: "folder", path, close: () => Promise.resolve() };
   }
 

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import {
+  noAside,
   checkedName,
   noData,
   noSnapshot,
@@ -177,6 +178,13 @@ export class LvmDriver implements DiskDriver {
   async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
     const [snapshot, { type }] = await this.#find(id, name);
     return { ...(await this.#open(snapshot, type, "ro")), close: () => this.#unmount(snapshot) };
+  }
+
+  async openAside(id: string, time: string): Promise<OpenSnapshot> {
+    const name = asideOf(id, time);
+    const found = (await this.#volumes()).get(name);
+    if (found === undefined) throw noAside(id, time);
+    return { ...(await this.#open(name, found.type, "ro")), close: () => this.#unmount(name) };
   }
 
   async deleteSnapshot(id: string, name: string): Promise<void> {

@@ -1,7 +1,7 @@
 /** The image is made as for a machine's start. QEMU opens it, and no guest boots. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { renameSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -13,6 +13,7 @@ import { askMonitor } from "../../workloads/runtime/vm/qmp.ts";
 import { has, linux } from "../../workloads/runtime/vm/testing/guests.ts";
 import { folderDriver } from "./folder.ts";
 import { imageIn, Qcow2Driver } from "./qcow2.ts";
+import { asideFolder } from "./folder-content.ts";
 
 const id = "web.0.data";
 const offset = 7 * MiB;
@@ -95,3 +96,15 @@ it.skipIf(!has("qemu-img") || !has(qemu))(
     expectByte(1);
   },
 );
+
+it.skipIf(!has("qemu-img"))("an image that was set aside is read as a raw disk", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "aether-qcow2-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const driver = new Qcow2Driver(folderDriver(dir));
+  const content = "precious".padEnd(512);
+  await driver.replace(id, MiB, "folder", async ({ path }) => writeFileSync(join(path, "disk.raw"), content));
+  const place = join(dir, "volumes", id);
+  renameSync(place, asideFolder(place, "1"));
+  const opened = await driver.openAside(id, "1", (work) => work());
+  expect(readFileSync(join(opened.path, "disk.raw"), "utf8")).toBe(content);
+});

@@ -11,6 +11,7 @@ import { dropIncompleteBitmaps } from "../../workloads/runtime/vm/backup-bitmaps
 import { endDiskCopy } from "../../workloads/runtime/vm/disk-copy.ts";
 import { askMonitor } from "../../workloads/runtime/vm/qmp.ts";
 import {
+  noAside,
   checkedName,
   hasSnapshot,
   noData,
@@ -22,7 +23,7 @@ import {
   type Snapshot,
 } from "./content.ts";
 import { baseName, readSnapshotSize, refuseChangedImage } from "./disk-head.ts";
-import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
+import { asideFolder, isFolder, isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
 
@@ -103,6 +104,18 @@ export class Qcow2Driver implements DiskDriver {
     // qemu-img pads it to the size that the image has now.
     const sizeBytes = await readSnapshotSize(imageIn(folder), prefix + name);
     if (sizeBytes !== undefined) await runTool("truncate", ["--size", `<${sizeBytes}`, "--", join(path, "disk.raw")]);
+    return { type: "folder", path, close: () => removeFolder(path) };
+  }
+
+  async openAside(id: string, time: string, hold: Hold): Promise<OpenSnapshot> {
+    const folder = asideFolder(await this.#folderOf(id), time);
+    if (!(await isFolder(folder))) throw noAside(id, time);
+    const path = readingIn(folder, "aside");
+    await makeFolder(path);
+    await hold((over) => exportImage(folder, join(path, "disk.raw"), over)).catch(async (error: unknown) => {
+      await removeFolder(path);
+      throw error;
+    });
     return { type: "folder", path, close: () => removeFolder(path) };
   }
 
@@ -206,10 +219,11 @@ export const snapshotOptions = (folder: string, name: string): readonly string[]
 ];
 
 /** Writes the present disk of a stopped machine to a sparse raw file, which gets its name when it is complete. */
-export async function exportImage(folder: string, raw: string): Promise<void> {
+export async function exportImage(folder: string, raw: string, signal?: AbortSignal): Promise<void> {
   await finishRestore(folder);
   await refuseChangedImage(imageIn(folder));
-  await qemuImg("convert", "-t", "writeback", "-f", "qcow2", "-O", "raw", imageIn(folder), `${raw}.new`);
+  const words = ["convert", "-t", "writeback", "-f", "qcow2", "-O", "raw", imageIn(folder), `${raw}.new`];
+  await runTool("qemu-img", words, { ...slow, ...(signal && { signal }) });
   await move(`${raw}.new`, raw);
 }
 

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { exitsWithZero, failureMessage, ifNotInstalled, runTool, tolerateIf, ToolError } from "../../workloads/runtime/tool.ts";
 import {
+  noAside,
   checkedName,
   hasSnapshot,
   isSnapshotName,
@@ -120,6 +121,12 @@ export class ZfsDriver implements DiskDriver {
     ];
     if (!(await this.#exists(clone))) await zfs("clone", ...options, `${this.datasetOf(id)}@${name}`, clone);
     return { ...(await this.#open(clone)), close: () => this.destroy(clone) };
+  }
+
+  async openAside(id: string, time: string): Promise<OpenSnapshot> {
+    const dataset = this.datasetOf(id, `aside-${time}`);
+    if (!(await this.#exists(dataset))) throw noAside(id, time);
+    return { ...(await this.#open(dataset)), close: () => Promise.resolve() };
   }
 
   async deleteSnapshot(id: string, name: string): Promise<void> {

@@ -15,7 +15,7 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import type { DrbdDriver } from "../drbd/driver.ts";
-import { DataNotes } from "../drivers/data-notes.ts";
+import { asideNotes, DataNotes } from "../drivers/data-notes.ts";
 import { claimEpoch, readNewestMark, ownThreads } from "../drivers/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
@@ -34,6 +34,7 @@ import type { Mirror } from "./mirror.ts";
 import { thaw } from "./pause.ts";
 import { Records } from "./records.ts";
 import { ZfsMirror } from "./zfs-mirror.ts";
+import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -190,7 +191,7 @@ export class Replicator {
       );
     else {
       await forgetPromotion(dataDir, id);
-      await mirror.setAside();
+      await setAsideWithOwner(mirror);
       await notesOf(mirror).set("began", null);
       if (!isReplica && holders.superseded) await mirror.dropCopy();
     }
@@ -237,6 +238,17 @@ export class Replicator {
 }
 
 const notesOf = ({ place }: Mirror): DataNotes => new DataNotes({ place, files: ownThreads });
+
+async function setAsideWithOwner(mirror: Mirror): Promise<void> {
+  if (!(await mirror.hasData())) return mirror.setAside();
+  const earlier = (await mirror.remains()).aside;
+  await mirror.setAside();
+  const added = (await mirror.remains()).aside.filter((name) => !earlier.includes(name));
+  const [time] = added.flatMap((name) => asideTimeOf(name) ?? []);
+  if (time === undefined) return;
+  for (const key of ["tenant", "application"] as const)
+    for (const owner of await notesOf(mirror).values(key)) await asideNotes(mirror.place, time).add(key, owner);
+}
 
 /** Claims the sender's epoch as a starting task would, so that the replica refuses a primary that a later one has replaced. */
 async function claimSendersEpoch(records: Records, { place }: Mirror): Promise<void> {

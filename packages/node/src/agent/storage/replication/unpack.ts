@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, lchown, link, lutimes, mkdir, open, rename, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncPath } from "../drivers/epoch-mark.ts";
-import { finishRestore, restoredFolder, snapshotsFolder } from "../drivers/folder-content.ts";
+import { asideFolder, finishRestore, restoredFolder, snapshotsFolder } from "../drivers/folder-content.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
 import { timeText } from "./mirror.ts";
@@ -19,7 +19,7 @@ import { ReplicaStore } from "./store.ts";
 export async function moveAway(place: string): Promise<void> {
   if (existsSync(restoredFolder(place))) await finishRestore(place);
   if (!existsSync(place)) return;
-  const aside = `${place}@aside-${timeText()}`;
+  const aside = asideFolder(place, timeText());
   if (existsSync(snapshotsFolder(place))) await rename(snapshotsFolder(place), snapshotsFolder(aside));
   await rename(place, aside);
   await syncPath(dirname(place));

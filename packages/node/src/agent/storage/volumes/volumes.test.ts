@@ -215,3 +215,18 @@ it.each(["folder", "shared"] as const)(
     expect(statSync(join(data?.path ?? "", "..")).mode & 0o007).toBe(0);
   },
 );
+
+it("a new volume does not get the data that another application has left under its id", async () => {
+  const { node } = setUp("folder");
+  const volumes = [{ name: "data", path: "d", sizeBytes: 1, driver: "folder" }] as const;
+  const start = (application: string, used = false) =>
+    attachVolumes(
+      node({ things: { "volume/web.0.data": { used } } }),
+      assignmentOf({ volumes }, { origin: { application, service: "web", release: 1 } }),
+    );
+  await start("blog");
+  await expect(start("wiki")).rejects.toThrow("application=wiki");
+  // A volume that is in use may be renamed, or handed over.
+  await start("news", true);
+  await start("news");
+});

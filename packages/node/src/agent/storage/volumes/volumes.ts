@@ -19,7 +19,13 @@ import type { View } from "../../ports.ts";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { tenantAccountOf } from "../../workloads/runtime/confinement.ts";
 import { slow } from "../drivers/content.ts";
-import { DataNotes, migrationNotes, migrationNotesFolder, refuseForeignData } from "../drivers/data-notes.ts";
+import {
+  refuseOtherApplication,
+  DataNotes,
+  migrationNotes,
+  migrationNotesFolder,
+  refuseForeignData,
+} from "../drivers/data-notes.ts";
 import { childProcesses, claimEpoch, epochText, markFolder, ownThreads, refuseOlder } from "../drivers/epoch-mark.ts";
 import { volumeFolder } from "../drivers/folder.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
@@ -139,6 +145,9 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
   if (hasData && (order?.used !== true || isShared(entry.driver)))
     await refuseForeignData(notes, id, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);
+  const application = assignment.origin?.application ?? "";
+  // A standalone volume belongs to no application.
+  if (hasData && order?.used === false && !isStandalone(id)) await refuseOtherApplication(notes, id, [application]);
   if (hasData) await passMigration(sources, id, migrationNotes({ place, files }, entry), entry);
   if (hasSeveralUsers(sources, id, entry)) {
     // A user that raised the mark to its own epoch would lock the earlier users out. The order's epoch is no later than that of any user.
@@ -154,6 +163,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
       await notes.set("incoming", null);
     }
     await notes.set("tenant", tenant ?? "");
+    await notes.set("application", application);
     if (entry.location !== undefined && !isShared(entry.driver)) await notes.set("node", sources.node);
   };
   // For existing data a failed note is ignored: a volume that an older release made without notes must also start on a full disk.

@@ -10,6 +10,7 @@ import type { DiskDriver } from "../../../agent/workloads/runtime/runtime.ts";
 import { MiB, sh } from "../../../agent/workloads/runtime/testing/in-guest/stage.ts";
 import { readAt, writeAt } from "./blocks.ts";
 import { id, startPair } from "./pair.ts";
+import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 
 const sizeBytes = 16 * MiB;
 const ignore = (): undefined => undefined;
@@ -117,7 +118,8 @@ export async function lvmReplica(): Promise<void> {
   const { a } = await order({ primary: "b", replica: "a", promoted: { generation: 1, index: 3 } });
   assert.match(a?.leftovers.join() ?? "", new RegExp(`^thick/aether-aside.${id}\\+[^,+]*$`));
   assert.deepEqual([await driverOn("a").has(id), await driverOn("a").listSnapshots(id)], [false, []]);
-  assert.equal(readAt(`/dev/${a?.leftovers[0]}`, 9 * MiB, 6), "copied");
+  const aside = await driverOn("a").openAside(id, asideTimeOf(a?.leftovers[0] ?? "") ?? "");
+  assert.equal(readAt(aside.path, 9 * MiB, 6), "copied");
   await driverOn("b").delete(id);
   await close();
 }

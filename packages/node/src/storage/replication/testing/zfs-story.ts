@@ -10,6 +10,7 @@ import { Launcher } from "../../../agent/workloads/runtime/launcher.ts";
 import { MiB, sh } from "../../../agent/workloads/runtime/testing/in-guest/stage.ts";
 import { readAt, writeAt } from "./blocks.ts";
 import { id, startPair } from "./pair.ts";
+import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 
 export async function keepsZvols(): Promise<void> {
   const driver = new ZfsDriver("tank");
@@ -99,6 +100,7 @@ export async function sendsZfsStreams(type: Disk["type"]): Promise<void> {
   assert.equal(readAt(await fileOn("b"), 0, 6), "copied");
   if (type === "device") assert.equal(await property("volmode", `${parent}/b/${id}`), "dev");
   assert.match(a?.leftovers.join() ?? "", new RegExp(`^${parent}/a/${id}:aside-[^,]*$`));
+  assert.equal((await driverOn("a").openAside(id, asideTimeOf(a?.leftovers[0] ?? "") ?? "")).type, type);
 
   await copy({ from: "b", to: "a" });
   assert.deepEqual(await snapshotsOn("b"), []);

@@ -16,7 +16,7 @@ import { lastRun } from "../../../workloads/runtime/vm/exit.ts";
 import { logTail, MachineRuntime, type Plan } from "../../../workloads/runtime/vm/machine-runtime.ts";
 import { Qemu } from "../../../workloads/runtime/vm/qemu.ts";
 import type { Job } from "../job.ts";
-import { backupsOf } from "../machine-tags.ts";
+import { backupsFor } from "../ownership.ts";
 import { findBackup } from "../restore.ts";
 import { listIfThere } from "../retention-and-verify.ts";
 import { findObstacle } from "./drill-checks.ts";
@@ -77,12 +77,12 @@ async function restoreCopy(job: Job, task: Task, backup: string, manifest: Manif
 
 /** A backup that is dated in the future would count as the newest for ever. */
 async function chooseBackup(job: Job, named: string | undefined): Promise<string> {
-  const { vm, tenant, at } = job.order;
+  const { vm, at } = job.order;
   const from = allDisksOf(vm?.instance ?? "");
   const restic = await job.restic();
   if (named !== undefined) return (await findBackup(job, restic, from, named)).id;
   job.say({ step: "reading the repository" });
-  const newest = backupsOf(await listIfThere(restic), from, tenant).findLast((stored) => stored.at <= at);
+  const newest = backupsFor(job.order, await listIfThere(restic), from).findLast((stored) => stored.at <= at);
   if (newest === undefined) throw new Error(`the repository has no backup of the whole machine ${vm?.instance}`);
   return newest.id;
 }

@@ -5,6 +5,7 @@ import { asCount, parseMessage, shortId } from "../restic-output.ts";
 import { isIncomplete, timeText, type Restic } from "../restic.ts";
 import { isNamedByContent } from "./format.ts";
 import type { BackupTree } from "./tree.ts";
+import { ownerTags } from "../ownership.ts";
 
 /** restic could not take all unchanged files from the parent, so the snapshot has zeros in their place. It is forgotten. */
 export class UnusableParent extends Error {}
@@ -45,7 +46,10 @@ export class Upload {
 
   async #store(host: string, ownTags: readonly string[], signal?: AbortSignal): Promise<{ id: string; bytes: number }> {
     const job = this.#job;
-    const tags = [`cluster=${job.order.cluster}`, `job=${job.id}`, ...ownTags].flatMap((tag) => ["--tag", tag]);
+    const tags = [`cluster=${job.order.cluster}`, `job=${job.id}`, ...ownerTags(job.order), ...ownTags].flatMap((tag) => [
+      "--tag",
+      tag,
+    ]);
     const parent = this.#parent === undefined ? ["--force"] : ["--parent", this.#parent, "--ignore-inode", "--ignore-ctime"];
     let summary = parseMessage("");
     const onLine = (line: string): void => {

@@ -1,0 +1,39 @@
+/** A person who restores a dead node's volume gives up data that seems lost. That consent lapses if the node returns before the swap. */
+import { agents } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
+import { isResponding, placementsOf } from "../failover/volume-failover.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import type { JobTask } from "../job/shapes.ts";
+import { isOpen, replacesData, type VolumeJobRow } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { needsData } from "./target.ts";
+
+/** For the event that requests a job. A task that needs the present data waits for its node on purpose. */
+export function absentField(world: World, volume: string, task: JobTask): Pick<VolumeJobRow, "absent"> {
+  if (!replacesData(task) || needsData(task) || !supports(world, "lapsingRestores")) return {};
+  const row = world.get(volumes, volume)?.row;
+  if (row?.wanted !== "kept" || !row.used || isShared(row.driver) || isResponding(world, row.node)) return {};
+  const isAwaited = "node" in task && task.node === row.node;
+  const incarnation = findCandidate(world, row.node)?.incarnation;
+  return isAwaited || incarnation === undefined ? {} : { absent: { node: row.node, incarnation } };
+}
+
+/** Why the job has lost its consent, or null. */
+export function explainLapse(world: World, job: VolumeJobRow): string | null {
+  const { absent, volume, state } = job;
+  if (absent === undefined || !isOpen(job) || state === "swapping") return null;
+  const { node, incarnation } = absent;
+  // A host that has joined under the same name does not have the data.
+  if (findCandidate(world, node)?.incarnation !== incarnation || world.get(volumes, volume)?.row.wanted !== "kept") return null;
+  if (!isResponding(world, node) && !hasReportedSince(world, job, node)) return null;
+  return `${node} has returned, and its data may be newer; if you still want to replace that data, restore again`;
+}
+
+/** The receipt that ends the node's instance would allow the swap, and can come before the leader has recorded the node's return. */
+function hasReportedSince(world: World, { volume, requested }: VolumeJobRow, node: string): boolean {
+  const ofInstances = placementsOf(world, volume).flatMap(({ row }) => (row.node === node ? [row.report] : []));
+  const reports = [world.get(agents, node)?.row.report, ...ofInstances];
+  return reports.some((report) => (report?.stamp.epoch.index ?? 0) >= requested.index);
+}

@@ -1,0 +1,45 @@
+/**
+ * Whose a volume's backups are. A repository files them under the volume's id, and that id is free for another application once the volume
+ * is deleted (docs/internals/storage/volume-backups.md#owners).
+ */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { listRenamedFrom } from "../../workloads/names/application-names.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
+import type { Terms } from "../job/events.ts";
+import { isAllDisks, ownerListMax } from "../job/limits.ts";
+import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { catalogOf, ownerNamesOf } from "./state.ts";
+
+/** What the node needs to tell the backups of the job's source from those of its id's other holders. */
+export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "owner"> {
+  if (!usesRepository(task) && task.kind !== "reclaim") return {};
+  if (!supports(world, "dataOwners") || !agentSupports(world, node, "dataOwners")) return {};
+  const from = "from" in task ? task.from : volume;
+  const source = isAllDisks(from) && parentOf(from) === parentOf(volume) ? volume : from;
+  const [application, ...formerNames] = ownerNamesOf(world, source) ?? [];
+  if (application === undefined) return {};
+  // Only the job that makes a backup tells its size.
+  const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
+  const owner = {
+    application,
+    formerNames: formerNames.slice(0, ownerListMax),
+    renamedVolumes: listRenamedVolumes(world, application, source).slice(0, ownerListMax),
+    ...fullNameField(world, source),
+    ...(firstBackup !== undefined && { firstBackup }),
+  };
+  return { owner };
+}
+
+/** The other volumes that may have had this one's full name before a rename. */
+function listRenamedVolumes(world: World, application: string, volume: string): readonly string[] {
+  const renamed = listRenamedFrom(world, application);
+  const isOfApplication = world.get(volumes, volume)?.row.shortName !== undefined;
+  const ending = volume.slice(volume.indexOf("."));
+  const ids = isOfApplication
+    ? renamed.flatMap(({ row }) => world.by(volumes, "keptFor", row.application).map(({ id }) => id))
+    : renamed.map(({ id }) => `${id}${ending}`);
+  return [...new Set(ids)].filter((id) => id !== volume);
+}

@@ -1,0 +1,71 @@
+/** Data that a node has set aside when a restore or a promotion made another node the primary. A job of the kind `reclaim` brings it back. */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
+import type { World } from "../../kernel/world.ts";
+import { isResponding } from "../failover/volume-failover.ts";
+import { asideTimeOf, keptSnapshotName } from "../job/limits.ts";
+import type { JobTask } from "../job/shapes.ts";
+import { type VolumeJob, replacesData, volumeJobs } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import type { SetAside, Undo } from "./shapes.ts";
+import { listSnapshots } from "./target.ts";
+import { parseCompactTime } from "../../kernel/text/day-text.ts";
+
+/** Oldest first. */
+export function listSetAside(world: World, volume: string): readonly SetAside[] {
+  const leftovers = world.get(volumes, volume)?.row.leftovers ?? [];
+  const all = leftovers.flatMap(({ node, folders }) => {
+    const times = folders?.flatMap((folder) => asideTimeOf(folder) ?? []) ?? [];
+    return times.map((time) => ({ id: `${node}/${time}`, node, time, at: parseCompactTime(time) }));
+  });
+  return all.filter(({ at }) => at >= 0).toSorted((a, b) => a.at - b.at);
+}
+
+export function reclaimRefusal(world: World, volume: string, { node, time }: Pick<SetAside, "node" | "time">): Rejection | null {
+  if (!supports(world, "reclaims")) return refuseFeature("reclaims");
+  if (!listSetAside(world, volume).some((each) => each.node === node && each.time === time))
+    return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
+  if (!isResponding(world, node))
+    return reject("conflict", `that data of ${volume} is on ${node}, which does not answer`, `see: aether node show ${node}`);
+  if (agentSupports(world, node, "reclaims")) return null;
+  return reject("feature_level", `the agent of ${node} is older than 0.8.0`, "see: aether cluster upgrade --help");
+}
+
+/** The restores whose replaced data the volume can go back to, oldest first. */
+export function listUndos(world: World, volume: string): readonly Undo[] {
+  const kept = listSnapshots(world, volume).filter(({ keptUntil }) => keptUntil !== undefined);
+  const bySnapshot = kept.map(({ name, at }): Undo => ({ id: name.slice(-8), at, task: { kind: "rollback", name } }));
+  const byReclaim = findUndoOfMove(world, volume);
+  return byReclaim === undefined ? bySnapshot : [...bySnapshot, byReclaim];
+}
+
+/** For a restore that cannot be undone, the rollback is refused with the reason. */
+export const undoTaskOf = (world: World, volume: string, restore: string): JobTask =>
+  listUndos(world, volume).find(({ id }) => id === restore)?.task ?? { kind: "rollback", name: keptSnapshotName(restore) };
+
+/** If the last restore took the volume to another node, the replaced data is what the former node has set aside since. */
+function findUndoOfMove(world: World, volume: string): Undo | undefined {
+  const last = listRestores(world, volume).at(-1);
+  if (last === undefined || last.row.outcome.kept !== undefined) return undefined;
+  const { requested, endedAt, node } = last.row;
+  // After a later promotion, the data that is set aside may be the restored data.
+  if ((world.get(volumes, volume)?.row.promoted?.at ?? 0) > (endedAt ?? 0)) return undefined;
+  const aside = listSetAside(world, volume).find((each) => each.node !== node && each.at >= requested.at);
+  return aside && { id: last.id.slice(-8), at: endedAt ?? 0, task: { kind: "reclaim", node: aside.node, time: aside.time } };
+}
+
+/** When this data stopped being the volume's: at the restore that took the volume away, which may be long before the node learnt of it. */
+export function findEndOfService(world: World, volume: string, { node, time }: Pick<SetAside, "node" | "time">): number {
+  const asideAt = parseCompactTime(time);
+  const move = listRestores(world, volume).findLast(({ row }) => row.requested.at <= asideAt && row.outcome.kept === undefined);
+  return move === undefined || move.row.node === node ? asideAt : move.row.requested.at;
+}
+
+/** The jobs that have replaced the volume's data, oldest first. */
+const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
+  world
+    .by(volumeJobs, "volume", volume)
+    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded")
+    .toSorted((a, b) => a.row.requested.index - b.row.requested.index);

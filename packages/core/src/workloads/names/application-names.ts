@@ -1,0 +1,23 @@
+/** Ids are given out again, and names change. What outlives a service is labelled with its application's name, and compared with these. */
+import { services, type Service } from "../../delivery/application/state.ts";
+import type { World } from "../../kernel/world.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+
+/** Stands for the application of a workload that has none. */
+export const noApplication = "";
+
+/** The application's name, and then those that it had before renames. */
+export function listApplicationNames(world: World, application: string): readonly string[] {
+  const formerNames = world.by(services, "application", application).flatMap(({ row }) => row.formerNames ?? []);
+  return [...new Set([application, ...formerNames.flatMap((fullName) => fullName.split("/", 1))])];
+}
+
+/** The same for a workload's application. Undefined for the release of a service that has been removed. */
+export function listOwnerNames(world: World, { service, application }: WorkloadSpec): readonly string[] | undefined {
+  const name = service === undefined ? (application ?? noApplication) : world.get(services, service)?.row.application;
+  return name === undefined ? undefined : listApplicationNames(world, name);
+}
+
+/** The services that had another full name in this application. What they made then is labelled with a name that is free again. */
+export const listRenamedFrom = (world: World, application: string): readonly Service[] =>
+  world.by(services, "formerApplication", application);

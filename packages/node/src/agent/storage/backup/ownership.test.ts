@@ -1,0 +1,39 @@
+import { expect, it } from "vitest";
+import { backupsFor } from "./ownership.ts";
+
+const stored = (id: string, host: string, tags: Record<string, string> = {}) => ({
+  id,
+  at: 0,
+  host,
+  tags: new Map(Object.entries(tags)),
+});
+const all = [
+  stored("by name", "db.0.data", { set: "a", "set-volume": "shop/db.0.data" }),
+  stored("a neighbour in that set", "shop-db.0.data", { set: "a", "set-volume": "shop/shop-db.0.data" }),
+  stored("another tenant's", "db.0.data@acme", { set: "b", "set-volume": "shop/db.0.data" }),
+  stored("by id", "shop-db.0.data"),
+  stored("of the former id alone", "db.0.data"),
+];
+const order = { volume: "shop-db.0.data", tenant: null, cluster: "c1", fullName: "shop/db.0.data" };
+const find = (from: string) => backupsFor(order, all, from).map(({ id }) => id);
+
+it("a volume finds its parts of sets by its full name, and only within its tenant", () => {
+  expect(find(order.volume)).toEqual(["by name", "by id"]);
+});
+
+it("the backups of a volume that a person names are found by that id", () => {
+  expect(find("db.0.data")).toEqual(["by name", "of the former id alone"]);
+});
+
+const ofShop = stored("a1", "db.0.data", { cluster: "c1", application: "shop", "volume-name": "shop/db.0.data" });
+
+it.for([
+  ["its owner under another id", "shop-db.0.data", { application: "shop" }, true],
+  ["its owner after a rename", "db.0.data", { application: "store", formerNames: ["shop"] }, true],
+  ["whoever was given the volume", "db.0.data", { application: "wiki", firstBackup: "a1" }, true],
+  ["the next holder of the id", "db.0.data", { application: "wiki" }, false],
+  ["the next holder of the name", "shop-db.0.data", { application: "shop", renamedVolumes: ["db.0.data"] }, false],
+] as const)("whether a backup is listed for %s", ([, volume, facts, isListed]) => {
+  const owner = { formerNames: [], renamedVolumes: [], fullName: `${facts.application}/db.0.data`, ...facts };
+  expect(backupsFor({ ...order, volume, owner }, [ofShop], volume)).toHaveLength(isListed ? 1 : 0);
+});

@@ -1,0 +1,81 @@
+/**
+ * Restores some files and folders. The new data is a copy of the present data, in which these paths are as in the backup. The copy is made
+ * when the instance has stopped. So the swap is that of any restore: it is whole or not at all, and can be undone.
+ */
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
+import { databaseHeaderBytes, listJournalEndings } from "@aether/core/internal/storage/job/journal-files";
+import { noData } from "../drivers/content.ts";
+import { copyTree, removeFolder } from "../drivers/folder-content.ts";
+import { findEntry, withLastArguments } from "./backup-files.ts";
+import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
+import { graft } from "./graft.ts";
+import type { Job } from "./job.ts";
+import { keepReplacedData } from "./replaced-data.ts";
+import type { Restic } from "./restic.ts";
+import { findBackup, keepExcluded, restoreFiles, type Source } from "./restore.ts";
+
+/** `endings`: those of a database's journals, which are restored or removed with it. */
+interface Item {
+  readonly path: string;
+  readonly endings: readonly string[];
+}
+
+export async function restorePaths(job: Job, from: string, backup: string, written: readonly string[]): Promise<void> {
+  const { volume, sizeBytes } = job.order;
+  const driver = await job.driver();
+  if (!(await driver.has(volume))) throw noData(volume);
+  const restic = await job.restic();
+  const source = await findBackup(job, restic, from, backup);
+  const items = await findItems(job, restic, source, written);
+  await driver.replace(volume, sizeBytes, "folder", async (stage) => {
+    const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
+    job.say({ step: "restoring and verifying" });
+    await job.withRoom(async (signal) => {
+      const through = withLastArguments(...items.flatMap(pathsOf).map((path) => `--include=/${literalPattern(path)}`));
+      await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });
+    });
+    await job.awaitSwap();
+    const present = await driver.attachReader(volume);
+    await job.withRoom((signal) => copyTree(present.path, stage.path, signal));
+    for (const { path, endings } of items) {
+      const grafted = await graft(downloaded, stage.path, path, "move", job.signal, endings);
+      if (grafted === "missing") throw new Error(`restic has not restored ${formatBackupPath(path)}`);
+      if (grafted === "blocked")
+        throw new Error(`a link or a file stands where ${formatBackupPath(path)} has a folder; restore that folder instead`);
+    }
+    await removeFolder(downloaded);
+    const excluded = excludedIn(source).filter((folder) => items.some(({ path }) => isBelow(folder, path)));
+    await keepExcluded(job, excluded, stage.path);
+    await keepReplacedData(job, job.order);
+  });
+}
+
+const pathsOf = ({ path, endings }: Item): readonly string[] => [path, ...endings.map((ending) => path + ending)];
+
+/** Leaves out each path that comes with another. In sorted order a folder is before its files, and a database before its journals. */
+async function findItems(job: Job, restic: Restic, source: Source, written: readonly string[]): Promise<readonly Item[]> {
+  const items: Item[] = [];
+  for (const path of written.map((each) => parseBackupPath(each) ?? "").toSorted()) {
+    if (path === "") throw new Error("the path must lie below the top of the volume");
+    if (items.some((item) => pathsOf(item).includes(path) || isBelow(path, item.path))) continue;
+    const entry = source.tags.has("empty") ? undefined : await findEntry(restic, source.id, path);
+    if (entry === undefined) {
+      const { message } = notInBackup(source, path);
+      throw new Error(`${message}; see: aether volume backup show ${job.order.volume} --backup ${source.id.slice(0, 8)}`);
+    }
+    const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, source, path)) : [];
+    items.push({ path, endings });
+  }
+  return items;
+}
+
+async function readHeader(restic: Restic, { id }: Source, path: string): Promise<string> {
+  let header = "";
+  for await (const piece of restic.output(["dump", "--no-lock", id], withLastArguments(`/${path}`))) {
+    header += piece.toString("latin1", 0, databaseHeaderBytes);
+    if (header.length >= databaseHeaderBytes) break;
+  }
+  return header;
+}

@@ -1,0 +1,53 @@
+import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { describe, expect, it } from "vitest";
+import { ask, id, refusal, report, restore, shown } from "./testing/job-market.ts";
+import { backedUpBlog, lastJob } from "./testing/sites.ts";
+
+async function restoringWithoutA1(what: string) {
+  const site = await backedUpBlog();
+  await site.contact("a1", "lost");
+  const backup = showSets(site.world, { application: "blog" }).backups[0]?.id;
+  await (what === "a volume" ? ask(site, restore) : site.order("RestoreApplication", "blog", { backup }));
+  await site.pass(6_000);
+  return { site, job: lastJob(site) };
+}
+
+describe.for(["a volume", "an application"])("the restore of %s whose node is dead", (what) => {
+  it("ends when the node returns before the swap", async () => {
+    const { site, job } = await restoringWithoutA1(what);
+    await report(site, job, { staged: true });
+    await site.contact("a1", "reachable");
+    await site.pass(5_000);
+    expect(shown(site, job).outcome.fault).toContain("a1 has returned");
+    expect(site.where("db")).toEqual(["a1 running"]);
+  });
+
+  it("ends also if the node's first word is that its instance has stopped", async () => {
+    const { site, job } = await restoringWithoutA1(what);
+    await report(site, job, { staged: true });
+    const instance = site.world.by(placements, "workload", "db")[0]!;
+    site.receipt("a1", "ReportPlacement", instance.id, { ...instance.row.report?.state, phase: "stopped" });
+    await site.pass();
+    expect(shown(site, job).outcome.fault).toContain("a1 has returned");
+  });
+});
+
+it.for([
+  { hostName: "host-a2", deadHosts: ["host-a1"] },
+  { hostName: "host-a1", deadHosts: undefined },
+])("a job on $hostName learns by a fence that these hosts are dead: $deadHosts", async ({ hostName, deadHosts }) => {
+  const { site, job } = await restoringWithoutA1("a volume");
+  site.reportAgent("a2", { level, hostName });
+  const named = () => site.world.get(volumeJobs, job)?.row.order?.deadHosts;
+  expect(named()).toBeUndefined();
+  await site.order("ConfirmFence", "a1", { because: "unplugged" });
+  expect(named()).toEqual(deadHosts);
+});
+
+it("only data that a node has reported can be reclaimed", async () => {
+  const task = { kind: "reclaim", node: "a2", time: "20261231T054220.000Z" };
+  expect(refusal(await backedUpBlog(), "RequestVolumeJob", id, { task })).toContain("a2 has set no such data");
+});

@@ -1,0 +1,70 @@
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { findLogTarget } from "@aether/core/internal/workloads/exec/log-sources";
+import { selectsLog } from "@aether/core/internal/workloads/logs/search";
+import { describe, expect, it } from "vitest";
+import type { Site } from "../../delivery/deployments/testing/site.ts";
+import { ask, id, made } from "./testing/job-market.ts";
+import { backedUpBlog, blueprintOf } from "./testing/sites.ts";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+
+async function replaceBlog(name: string): Promise<Site> {
+  const site = await backedUpBlog();
+  await site.order("RemoveService", "db");
+  await site.pass(20_000);
+  await site.order("DeleteVolume", id);
+  site.receipt("a1", "ReportVolume", id, { deleted: site.world.get(volumes, id)?.row.index });
+  await site.deploy(blueprintOf(name));
+  return site;
+}
+
+async function ownerInOrder(site: Site, volume: string) {
+  const job = await ask(site, { kind: "list", from: volume }, volume);
+  return site.world.get(volumeJobs, job)?.row.order?.owner;
+}
+
+function findsLogOfBlog(site: Site, name: string): boolean {
+  const labels = { tenant: null, application: "blog", service: "db", release: 1, scope: "db", workload: "db", instance: "db.0" };
+  return selectsLog(findLogTarget(site.world, operator, name, false).selector, { placement: "db.0.1", labels, isLabelled: true });
+}
+
+describe("the id of a removed service", () => {
+  it("brings another application neither backups nor jobs", async () => {
+    const site = await replaceBlog("wiki");
+    expect(showCatalog(site.world, id).backups).toEqual([]);
+    expect([...site.world.all(volumeJobs)]).toEqual([]);
+    expect(await ownerInOrder(site, id)).toEqual({
+      application: "wiki",
+      fullName: "wiki/db.0.data",
+      formerNames: [],
+      renamedVolumes: [],
+    });
+  });
+
+  it("brings another application neither logs nor instances", async () => {
+    const site = await replaceBlog("wiki");
+    expect(findsLogOfBlog(site, "wiki")).toBe(false);
+    expect(findsLogOfBlog(site, "db")).toBe(false);
+    expect(findsLogOfBlog(site, "blog")).toBe(true);
+    expect(findLogTarget(site.world, operator, "db", false).placements).toHaveLength(1);
+  });
+
+  it("brings its own application the backups and the logs", async () => {
+    const site = await replaceBlog("blog");
+    expect(showCatalog(site.world, id).backups).toHaveLength(1);
+    expect(findsLogOfBlog(site, "db")).toBe(true);
+  });
+});
+
+it("a renamed application keeps its backups and logs from a new one of its former name", async () => {
+  const site = await backedUpBlog();
+  await site.order("RenameApplication", "blog", { to: "news" });
+  await site.deploy(blueprintOf("blog").replaceAll(/restic|backups/g, "other"), undefined, {
+    confirmVolumes: [id, "blog-db.0.data"],
+  });
+  expect(await ownerInOrder(site, id)).toMatchObject({ application: "news", formerNames: ["blog"], firstBackup: made.backup.id });
+  expect(await ownerInOrder(site, "blog-db.0.data")).toMatchObject({ application: "blog", renamedVolumes: [id] });
+  expect(findsLogOfBlog(site, "news")).toBe(true);
+  expect(findsLogOfBlog(site, "blog")).toBe(false);
+});
