@@ -4,7 +4,7 @@
  * manual, the licence, the notices and the list of contents, packages/cli is then what people install.
  */
 import { hash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type OutputFile, type Plugin } from "esbuild";
 import { bundlePage as bundleConsole } from "../../packages/cli/src/workloads/console/bundle.ts";
@@ -186,11 +186,15 @@ replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cl
 
 removeOld(buildFolder, sourceMaps);
 const inputs = new Set(metafiles.flatMap((metafile) => Object.keys(metafile.inputs)));
+// The embedded programs are read by a plugin, so esbuild does not list them.
+const programs = globSync("packages/*/src/**/*.{sh,bash,zsh,pl,lua,program.ts}", { cwd: root }).filter(
+  (file) => !file.includes("/testing/"),
+);
 const record: BuildRecord = {
   commit,
   startedAtMs,
   // Some inputs are modules that a plugin has made.
-  sources: [...inputs].filter((input) => input.startsWith("packages/") && existsSync(at(input))),
+  sources: [...inputs, ...programs].filter((input) => input.startsWith("packages/") && existsSync(at(input))),
   daemonSha256: hash("sha256", readFileSync(copyOf("aetherd"))),
 };
 replaceOld(buildRecordPath, Buffer.from(JSON.stringify(record)));

@@ -24,6 +24,7 @@ it("the command warns of a bundle that is older than a source, and only in a che
   const rule = "packages/core/src/cluster/setting/decide.ts";
   const record = readBuildRecord();
   expect(record?.sources).toContain(rule);
+  expect(record?.sources).toContainEqual(expect.stringMatching(/\.sh$/));
 
   const copy = mkdtempSync(join(tmpdir(), "aether-checkout-"));
   onTestFinished(() => rmSync(copy, { recursive: true }));
