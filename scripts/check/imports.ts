@@ -6,7 +6,7 @@ import { root } from "../suites/tree.ts";
 /** For each file, the files that name it. */
 export type Importers = ReadonlyMap<string, readonly string[]>;
 
-export const isCode = (file: string): boolean => /\.(tsx?|[cm]?js)$/.test(file) && !file.startsWith("fixtures/");
+export const isCode = (file: string): boolean => /\.(tsx?|m?js)$/.test(file) && !file.startsWith("fixtures/");
 /** A program in another language, which a module embeds. */
 export const isScript = (file: string): boolean => /^packages\/.*\.(sh|bash|zsh|pl|lua)$/.test(file);
 
