@@ -5,8 +5,8 @@ import type { Template, WorkloadSpec } from "./spec.ts";
 const operatorKeys = placedKeys.flatMap(({ tenants, ...key }) =>
   tenants?.kind === "operatorsOnly" ? [{ ...key, tenants }] : [],
 );
-const ofTemplate = operatorKeys.filter(({ isInTemplate }) => isInTemplate);
-const besideTemplate = operatorKeys.filter(({ isInTemplate }) => !isInTemplate);
+const ofTemplate = operatorKeys.filter(({ storedPath }) => storedPath[0] === "template");
+const besideTemplate = operatorKeys.filter(({ storedPath }) => storedPath[0] !== "template");
 
 export const operatorKeysInTemplate = (template: Template): readonly string[] => listUsed(ofTemplate, { template });
 export const operatorKeysBesideTemplate = (spec: WorkloadSpec): readonly string[] => listUsed(besideTemplate, spec);
