@@ -13,7 +13,32 @@ const fileIn = (folder: string, module: string): string => join(packages, `${mod
 /** Lets a program that imports any stub pass names to a `World`. Our tsconfig.json maps the module away, so our code cannot. */
 const plainNames = 'import type {} from "@aether/core/plain-names";\n';
 
-const givesControllers = (name: string): boolean => /^[a-z]\w*Controllers?$/.test(name) && name !== "startControllers";
+const releasedNounsWithController = [
+  "core/agent-token/agent-token#agentToken",
+  "core/agent/agent#agent",
+  "core/alert/nouns#alert",
+  "core/application/nouns#appService",
+  "core/artifact/artifact#artifact",
+  "core/certificate/certificate#certificate",
+  "core/dashboard/dashboard#dashboard",
+  "core/entrance/entrance#entrance",
+  "core/generation/generation#generation",
+  "core/image-token/image-token#imageToken",
+  "core/login/login#login",
+  "core/machine-power/nouns#power",
+  "core/machine/machine#machine",
+  "core/reboot/nouns#reboot",
+  "core/rotation/rotation#rotation",
+  "core/routing/routing#routing",
+  "core/scheduler/nouns#volume",
+  "core/secret-version/secret-version#secretVersion",
+];
+
+/** The function of watches.ts through which the export goes, if it is or has a controller. */
+function findWatchesAdapter(module: string, name: string): string | undefined {
+  if (releasedNounsWithController.includes(`${module}#${name}`)) return "withWatchingController";
+  return /^[a-z]\w*Controllers?$/.test(name) && name !== "startControllers" ? "withWatches" : undefined;
+}
 
 /** Where an export is now, as "MODULE#NAME": by its own line, else its module's adapter or line, else the longest moved prefix. */
 function locate(moves: Table, module: string, name: string): string {
@@ -38,10 +63,11 @@ export function writeStubs(): void {
       (names?.split(" ") ?? []).map((name) => {
         const [target = "", current] = locate(moves, module, name).split("#");
         const from = (source: string): string => `from "${relative(dirname(stub), fileIn("src", source))}";\n`;
-        if (!givesControllers(name)) return `${keyword} { ${current} as ${name} } ${from(target)}`;
+        const adapter = findWatchesAdapter(module, name);
+        if (adapter === undefined) return `${keyword} { ${current} as ${name} } ${from(target)}`;
         return [
           `import { ${current} as ${name}Today } ${from(target)}`,
-          `import { withWatches as ${name}Adapter } ${from("compat/watches")}`,
+          `import { ${adapter} as ${name}Adapter } ${from("compat/watches")}`,
           `export const ${name} = ${name}Adapter(${name}Today);\n`,
         ].join("");
       });
