@@ -8,7 +8,13 @@ import { hasShadowingName } from "../names/view.ts";
 import { scopedNamesNeed } from "../spec/needs.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
-import { asksForInterface, needsPrivateNetwork, ownNetworkNeed, privateNetworkNeed } from "../spec/private-network.ts";
+import {
+  asksForInterface,
+  hasMetricsPort,
+  needsPrivateNetwork,
+  ownNetworkNeed,
+  privateNetworkNeed,
+} from "../spec/private-network.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
@@ -35,6 +41,8 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
       : []),
     // An older agent would wait for an image that the cluster has released.
     ...(lacksImage(world, spec) ? [featureNeed("releasedImages", "a machine without its first image")] : []),
+    // An older agent is not sent such a placement. The need stands here because those of a template are limited, also in a stored spec.
+    ...(hasMetricsPort(template) || template.scrapesMetrics === true ? [featureNeed("workloadMetrics", "metrics")] : []),
     ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
   return [

@@ -1,5 +1,5 @@
 /** The feature levels that follow from the features that a spec uses. */
-import { levelFor, type Feature, type FeatureUse } from "../../kernel/features.ts";
+import { declarationOf, levelFor, type FeatureUse } from "../../kernel/features.ts";
 import { listAgentUses, listFeatureUses } from "./feature-uses.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
@@ -9,12 +9,9 @@ export const templateFeatureLevel = (template: Template): number => highestLevel
 /** The feature level at which every member knows all keys of the spec. */
 export const specFeatureLevel = (spec: WorkloadSpec): number => highestLevelOf(listFeatureUses(spec));
 
-/** The rules of these features refuse their keys themselves, each in its own words. */
-const refusedElsewhere: readonly Feature[] = ["applications", "names", "secrets", "volumeSettings", "volumeBackups"];
-
 /** The uses that the command and the leader check with `describeUnsupported`. */
 export const listCheckedUses = (spec: WorkloadSpec): readonly FeatureUse[] =>
-  listFeatureUses(spec).filter(({ feature }) => !refusedElsewhere.includes(feature));
+  listFeatureUses(spec).filter(({ feature }) => declarationOf(feature).refusesKeys !== true);
 
 const highestLevelOf = (uses: readonly FeatureUse[]): number =>
   Math.max(levelFor("workloads"), ...uses.map(({ feature }) => levelFor(feature)));
