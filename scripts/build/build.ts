@@ -187,7 +187,7 @@ replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cl
 removeOld(buildFolder, sourceMaps);
 const inputs = new Set(metafiles.flatMap((metafile) => Object.keys(metafile.inputs)));
 // The embedded programs are read by a plugin, so esbuild does not list them.
-const programs = globSync("packages/*/src/**/*.{sh,bash,zsh,pl,lua,program.ts}", { cwd: root }).filter(
+const programs = globSync("packages/*/{src,page}/**/*.{sh,bash,zsh,pl,lua,program.ts}", { cwd: root }).filter(
   (file) => !file.includes("/testing/"),
 );
 const record: BuildRecord = {

@@ -22,6 +22,9 @@ PATH …          the files or folders that count as changed; by default, what i
 const nearestFiles = 150;
 const testSeconds = 25;
 
+/** No file imports these, and each can change the verdict on every file. */
+const toolConfiguration = /(^|\/)(tsconfig\.json|\.oxlintrc\.json|\.oxfmtrc\.json|vitest\.config\.ts|package-lock\.json)$/;
+
 const { values, positionals } = parseCommand();
 if (values.help) {
   process.stdout.write(usage);
@@ -29,6 +32,8 @@ if (values.help) {
 }
 const files = [...listFiles(), ...listStubs()];
 const changed = positionals.length > 0 ? positionals.flatMap(listNamedFiles) : listChangedFiles(values.since);
+const configuration = changed.find((file) => toolConfiguration.test(file));
+if (configuration !== undefined) refuse(`${configuration} concerns all files, so run npm test, or name other files`);
 if (changed.length === 0) console.log(`nothing differs from ${values.since}; name files, or another commit with --since`);
 else await checkChange();
 

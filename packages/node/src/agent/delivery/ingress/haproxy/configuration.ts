@@ -73,10 +73,12 @@ const roles = {
 
 /**
  * A digest of the rules, which tells when a reload is due. It changes with the settings, and with this code: a worker outlives the agent
- * that started it.
+ * that started it. A reworded comment is not worth a reload.
  */
-export const rulesDigest = (settings: EntranceSettings): string =>
-  digestOf(renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map()) + grpcScript);
+export function rulesDigest(settings: EntranceSettings): string {
+  const configuration = renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map());
+  return digestOf(configuration.replaceAll(/^ *(#.*)?\n/gm, "") + grpcScript);
+}
 
 export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
   const limits = limitsOf(settings);
