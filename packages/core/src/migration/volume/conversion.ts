@@ -7,8 +7,9 @@ import type { World } from "../../kernel/world.ts";
 import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "./protocol.ts";
 import type { Volume } from "../../storage/volume/state.ts";
 import { whySnapshotsStay } from "../../scheduling/mobility/travelling-snapshots.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import type { Storage } from "../../workloads/spec/storage.ts";
+import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
+import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { isShared, withStorage, type Storage } from "../../workloads/spec/storage.ts";
 
 /** `spec` is that of the instance which wants the volume, if any does. */
 export function validateConversion(
@@ -29,14 +30,27 @@ export function validateConversion(
   return reject("conflict", "only a virtual machine under QEMU can use qcow2", "name another driver");
 }
 
-/** For a root disk whose firmware's state would have to leave its own volume, or get one. Only the latter survives a restore. */
-export function firmwareRefusal({ id, row }: Volume, to: Storage, hasFirmwareVolume: boolean): Rejection {
+/**
+ * UEFI's variables and the TPM's state never move between a root disk's folder and a volume of their own. A machine that has such a volume
+ * keeps it beside any local driver, but it would tie a shared disk to one node. A machine that gained one would boot with an empty TPM.
+ */
+export function validateFirmware(
+  { id }: Volume,
+  { template }: WorkloadSpec,
+  entry: Template["volumes"][number],
+  to: Storage,
+): Rejection | null {
+  if (template.vm === undefined || entry.path !== "/") return null;
+  const hasFirmwareVolume = template.volumes.some(({ path }) => path === firmwarePath);
+  const needsFirmwareVolume = rootWithoutFiles({ ...template, volumes: [withStorage(entry, to)] }) !== undefined;
+  const isPossible = hasFirmwareVolume ? !isShared(to.driver) : !needsFirmwareVolume;
+  if (isPossible) return null;
   const restore = `aether volume restore NEW_VOLUME --from-volume ${id}`;
   return reject(
     "conflict",
-    `${id} is a root disk, and ${to.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
+    `${id} is a root disk, and ${to.driver} keeps UEFI's variables and the TPM elsewhere than this machine`,
     hasFirmwareVolume
-      ? `name qcow2, zfs or lvm; or restore its backup into a new machine on ${to.driver}, which has new variables and a new TPM: ${restore}`
+      ? `name folder, qcow2, zfs or lvm; or restore its backup into a new machine on ${to.driver}, which has new variables and a new TPM: ${restore}`
       : `name folder, shared or nfs; or restore its backup into a new machine on qcow2: ${restore}`,
   );
 }

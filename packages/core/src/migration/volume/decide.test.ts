@@ -328,6 +328,14 @@ describe("a volume's migration", () => {
     expect(bench.request({ storage: { driver: "folder", location: "/mnt/ssd" }, cold: true })).toBe("");
   });
 
+  it("takes a root disk to a folder, but not to shared storage, if its UEFI variables have a volume of their own", () => {
+    const root = { ...localVolume, path: "/", driver: "zfs" } as const;
+    const firmware = { ...localVolume, name: "firmware", path: "firmware" };
+    const bench = new Bench({ ...machineTemplate, vm: { ...machineTemplate.vm!, firmware: "uefi" }, volumes: [root, firmware] });
+    expect(bench.request({ storage: { driver: "shared" }, cold: true })).toContain("UEFI's variables");
+    expect(bench.request({ storage: { driver: "folder", location: "/mnt/ssd" }, cold: true })).toBe("");
+  });
+
   it("aborts if the instance gets a further volume, which would stay behind", () => {
     const bench = new Bench();
     bench.request({ to: "a2", cold: true });

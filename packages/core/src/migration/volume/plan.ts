@@ -33,7 +33,7 @@ import { readersOf } from "../../storage/claim/volume-claims.ts";
 import { isResponding, userOfVolume, usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { workloadOfVolume, isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import { findRival, rivalText } from "../../storage/failover/volume-rival.ts";
-import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
+import { firmwarePath } from "../../workloads/spec/firmware.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import {
   entryFor,
@@ -44,7 +44,6 @@ import {
   slotOf,
   storageOf,
   volumeIdOf,
-  withStorage,
   type Storage,
   type VolumeUse,
 } from "../../workloads/spec/storage.ts";
@@ -59,7 +58,7 @@ import {
   whyNotOnOneNode,
   type Member,
 } from "../../storage/claim/volume-group.ts";
-import { firmwareRefusal, validateConversion, whyNotReceiver } from "./conversion.ts";
+import { validateConversion, validateFirmware, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
@@ -268,10 +267,9 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
       `${id} is replicated, and its replica has the driver ${row.driver}`,
       "leave replicate_every out, migrate it, and then write the new driver and replicate_every",
     );
-  // A file that names the new driver would gain or lose the firmware's volume, and the machine would boot with an empty TPM.
   const entry = entryOfVolume(world, id);
-  const hasFirmwareVolume = needsFirmwareVolume(spec, entry, row);
-  if (hasFirmwareVolume !== needsFirmwareVolume(spec, entry, storage)) return firmwareRefusal(volume, storage, hasFirmwareVolume);
+  const firmwareRefusal = spec === undefined || entry === undefined ? null : validateFirmware(volume, spec, entry, storage);
+  if (firmwareRefusal !== null) return firmwareRefusal;
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
   if (storage.driver === "drbd" && row.driver !== "drbd") {
     const lack = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
@@ -305,12 +303,6 @@ function whyNotOn(world: World, members: readonly Member[], node: string): strin
   const candidate = findCandidate(world, node);
   const unmet = candidate && findMismatch({ members }, candidate);
   return unmet === undefined ? null : `${unmet.member.id} shares the volume, and cannot run on ${node} (${unmet.reason})`;
-}
-
-/** A machine with UEFI or a TPM keeps their files beside its root disk. On zfs, lvm, qcow2 and drbd they need a volume of their own. */
-function needsFirmwareVolume(spec: WorkloadSpec | undefined, entry: ReturnType<typeof entryOfVolume>, storage: Storage): boolean {
-  if (spec === undefined || entry === undefined) return false;
-  return rootWithoutFiles({ ...spec.template, volumes: [withStorage(entry, storage)] }) !== undefined;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { specFaults } from "../spec/rules.ts";
 import { fitToCluster } from "./machine-disks.ts";
 import { parseWorkloadFile, type ParsedWorkload } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
@@ -96,4 +97,15 @@ describe("an image that is gone", () => {
   it("is a fault for a root disk that is no volume", () => {
     expect(() => parse(data)).toThrow("there is no file ./pc.qcow2");
   });
+});
+
+it("a machine keeps the volume of its firmware when its root disk becomes a folder, and when it goes back", () => {
+  const withDriver = (driver: string) => parse(root.replace(" }", `, driver = "${driver}" }`), 'firmware = "uefi"');
+  const before = fit(withDriver("qcow2"));
+  const after = fit(withDriver("folder"), before);
+  expect(driversOf(after)).toEqual(["folder", "folder"]);
+  expect(after.template.volumes[1]).toEqual(before.template.volumes[1]);
+  expect(specFaults(after)).toEqual([]);
+  expect(fit(withDriver("folder"), after)).toEqual(after);
+  expect(fit(withDriver("qcow2"), after)).toEqual(before);
 });

@@ -2,6 +2,7 @@
  * What a machine's file leaves to the cluster that it is run in: the driver of its disks, the grace of a singleton, and images whose files
  * are gone. The file alone still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
  */
+import { withoutUndefined } from "../../config/toml/defaults.ts";
 import { levelSupports } from "../../kernel/features.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { artifactsOfInstances } from "../spec/artifacts.ts";
@@ -53,7 +54,22 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
 
 /** The one rule for workload files, blueprints and Kubernetes. `mounted` are the volumes of the machine's application. */
 export const withMachineDefaults = (file: WorkloadFile, facts: ClusterFacts, mounted: readonly string[] = []): WorkloadFile =>
-  withUsualGrace(withDiskDrivers(file, facts, mounted), facts);
+  withUsualGrace(withKeptFirmware(withDiskDrivers(file, facts, mounted), facts), facts);
+
+/** UEFI's variables and the TPM's state stay in their own volume when the root disk has migrated to a folder, and the file follows. */
+function withKeptFirmware(file: WorkloadFile, { existing }: ClusterFacts): WorkloadFile {
+  const present = existing?.template.volumes ?? [];
+  const kept = present.find(({ path }) => path === firmwarePath);
+  const { volumes = [] } = file;
+  const root = volumes.find(({ path }) => path === "/");
+  if (kept === undefined || root === undefined || (root.driver ?? "folder") !== "folder") return file;
+  const { vm } = toSpec(file, {}).template;
+  const isSameRoot = present.some(({ name, path }) => path === "/" && name === root.name);
+  if (!isSameRoot || (vm?.firmware ?? vm?.tpm) === undefined || volumes.some(({ path }) => path === firmwarePath)) return file;
+  const likeRoot = withoutUndefined({ from: root.from, replicate_every: root.replicate_every, max_loss: root.max_loss });
+  const firmware = { name: kept.name, path: firmwarePath, size: kept.sizeBytes, driver: "folder", ...likeRoot } as const;
+  return { ...file, volumes: [...volumes, firmware] };
+}
 
 /** A machine that has the short grace keeps it, so that its unchanged file changes nothing. */
 function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {

@@ -24,6 +24,7 @@ export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
  * volume.
  */
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
+  if (machine.volumes.some(({ path }) => path === firmwarePath)) return [];
   const root = rootWithoutFiles(machine);
   if (root === undefined || root.driver === "drbd" || (root.driver === "zfs" && root.replication !== undefined)) return [];
   const { from, replication } = root;
