@@ -22,6 +22,13 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "released-manuals",
+    about: "the tutorials and runbooks of all earlier releases, typed into this build",
+    when: "by-hand",
+    process: ["packages/cli/src/testing/released-manuals"],
+    covers: ["packages/cli/src", "packages/core/src", "packages/node/src", "fixtures/releases"],
+  },
+  {
     name: "manual-site",
     about: "the manual as a site: its links, and its navigation and search in Chromium",
     cost: "core",

@@ -21,7 +21,7 @@ import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-fol
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { builtCommand, compileCache } from "./built-command.ts";
 
-const fixtures = join(import.meta.dirname, "../../../../fixtures/clusters");
+const ownFixtures = join(import.meta.dirname, "../../../../fixtures");
 
 export class PageShell {
   readonly folder = mkdtempSync(join(tmpdir(), "aether-page-"));
@@ -29,15 +29,15 @@ export class PageShell {
   runMs = 110_000;
   private readonly env: Record<string, string>;
 
-  constructor() {
+  constructor(fixtures = ownFixtures) {
     const bin = join(this.folder, "bin");
     mkdirSync(bin);
     writeFileSync(join(bin, "aether"), `#!/bin/sh\nexec '${process.execPath}' '${builtCommand}' "$@"\n`);
     chmodSync(join(bin, "aether"), 0o755);
     // Typed lines may be long apart: a backup that comes by itself in between would be the newest one.
-    const cluster = readFileSync(join(fixtures, "local.toml"), "utf8");
+    const cluster = readFileSync(join(fixtures, "clusters/local.toml"), "utf8");
     writeFileSync(join(this.folder, "cluster.toml"), `${cluster}\n[members]\nagents = false\n[backup]\ndebounce = "1h"\n`);
-    symlinkSync(join(fixtures, ".."), join(this.folder, "fixtures"));
+    symlinkSync(fixtures, join(this.folder, "fixtures"));
     const home = join(this.folder, "home");
     mkdirSync(home);
     this.env = {

@@ -116,6 +116,17 @@ export class Bindings {
     return at === printed.length ? null : `(nothing more, but there was: ${printed[at]})`;
   }
 
+  /** For a page whose wording may be out of date: binds the names of the lines that fit up to their last name, and ignores the others. */
+  bindLoosely(expected: readonly string[], printed: readonly string[]): void {
+    let rest = printed;
+    for (const line of expected) {
+      const last = [...line.matchAll(bindable)].at(-1);
+      if (last === undefined) continue;
+      const start = line.slice(0, last.index + last[0].length);
+      rest = rest.slice(rest.findIndex((each) => this.fits(`${start}…`, each)) + 1);
+    }
+  }
+
   /** A shorter form of a commit that is known is known too. */
   private find(name: string): string | null {
     for (const [known, value] of this.bound) {
