@@ -4,7 +4,7 @@ import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/inter
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { usage, type Failure } from "../../base/terminal/failure.ts";
+import { Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
@@ -56,7 +56,7 @@ export function importProject(
         return { ...origin, message: `in the blueprint of ${origin.key || "the project"}, ${message}`, remedy: expected };
       });
     };
-    return convertOrCopy(convert, destination);
+    return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
   } catch (error) {
     throw error instanceof ComposeFault ? refusal([{ ...error.place, message: error.message, remedy: error.remedy }]) : error;
   }
@@ -79,6 +79,28 @@ function convertOrCopy(convert: (target: Destination) => Imported | readonly Fin
     message: `filled binds are read-only copies, or else ${cause.message}`,
   }));
   return { ...withCopies, notes: [...causes, ...withCopies.notes] };
+}
+
+/** `--strategy` skips a service with volumes. So filled binds are copies if every service can take the strategy then. Undefined otherwise. */
+function convertForStrategy(
+  convert: (target: Destination) => Imported | readonly Finding[],
+  destination: Destination,
+  { strategy = "immediate" }: Choices,
+): Imported | undefined {
+  if (strategy === "immediate") return undefined;
+  const convertWithoutSkips = (target: Destination): Imported | readonly Finding[] => {
+    const imported = convert(target);
+    if (!("blueprint" in imported) || imported.blueprint.services.every(({ content }) => !content.inPlace)) return imported;
+    return [
+      { ...imported.originOf(1), message: "two releases cannot run side by side", remedy: "for volumes, leave --strategy out" },
+    ];
+  };
+  try {
+    return convertOrCopy(convertWithoutSkips, destination);
+  } catch (error) {
+    if (error instanceof Failure) return undefined;
+    throw error;
+  }
 }
 
 /** The blueprint with absolute paths. */

@@ -133,7 +133,7 @@ steps = [{ percent = 50 }, { percent = 5 }]
 [[services]]
 name = "web"
 command = ["shop"]
-replicas = 3
+time_zone = "UTC"
 instnces = 2
 routes = [{ path = "/a" }, { path = "/a/" }, { tls = "acme" }]
 [services.health]
@@ -147,7 +147,7 @@ deployment.strategy = "rolling"`;
       "2: memory belongs to a service; move it below [[services]]; or run this file with: aether run FILE",
       "4: stratgy is not known here; did you mean strategy?",
       "5: the step before has 50% already; let the share grow with each step",
-      "9: a service has no replicas; write instances",
+      "9: a service has no time_zone; for the program's own time zone, set TZ in its environment",
       "10: instnces is not known; did you mean instances?",
       "11: the route */a is there twice; change or remove one",
       '11: a route with TLS must name its host; for example: host = "shop.example.com"',
@@ -261,4 +261,23 @@ describe("docs/reference/blueprint-toml.md", () => {
           expect(read(`${small}${header}\n${name} = ${literal}`, choices)).toEqual(read(`${small}${header}`, choices));
       }
   });
+});
+
+it("--strategy skips a service that is replaced in place, and says so", () => {
+  const text = `${small}name = "web"\n[[services]]\nname = "db"\ncommand = ["db"]\nsingleton = true`;
+  const { services } = read(text, { strategy: "canary" });
+  expect(services.map(({ settings }) => settings.rollout.strategy)).toEqual(["canary", "immediate"]);
+  expect(services[1]?.workload.warnings).toEqual([expect.stringContaining("--strategy skips it")]);
+});
+
+it.each([
+  ["replicas", "instances"],
+  ["instances", "replicas"],
+])("services and jobs read %s, and a stage overrides that with %s", (key, other) => {
+  const job = `[[jobs]]\nname = "report"\ncommand = ["report"]\nschedule = "0 2 * * *"\n${key} = 2`;
+  const text = `${small}name = "web"\n${key} = 3\n${job}\n[stages.test.services.web]\n${other} = 5`;
+  expect(read(text).services[0]?.settings.instances).toBe(3);
+  expect(read(text).jobs?.[0]?.workload.file.replicas).toBe(2);
+  expect(read(text, { stage: "test" }).services[0]?.settings.instances).toBe(5);
+  expect(errorsOf(`${small}${key} = 3\n${other} = 3`)).toEqual([expect.stringContaining("write only one of the two")]);
 });

@@ -92,6 +92,7 @@ export const serviceKeys = {
     "`1`",
     "How many run. A number from `aether app scale` stays until this key changes.",
   ),
+  replicas: key(is.whole(0, totalMax), "3", "`1`", "Another spelling of `instances`."),
   min_available: key(
     is.whole(1, totalMax),
     "2",
@@ -126,7 +127,6 @@ export const jobKeys = {
 
 /** Keys of a workload file that a service does not have, with what to do instead. */
 export const foreignKeys: Readonly<Record<string, string>> = {
-  replicas: "write instances",
   type: "a service keeps running; write jobs below [[jobs]], and run daemons with: aether run FILE",
   schedule: "write a scheduled job below [[jobs]]",
   time_zone: "for the program's own time zone, set TZ in its environment",
@@ -210,7 +210,12 @@ export const routeKeys = {
 };
 
 export const deploymentKeys = {
-  strategy: key(is.oneOf(Strategy), '"canary"', '`"immediate"`', "`--strategy` overrides it."),
+  strategy: key(
+    is.oneOf(Strategy),
+    '"canary"',
+    '`"immediate"`',
+    "`--strategy` overrides it, except in a service that is replaced in place.",
+  ),
   hold: key(
     time(0),
     '"2m"',

@@ -7,6 +7,7 @@ import { routePortWarnings } from "../release/route-ports.ts";
 import { defaultDrain } from "../routing/plan.ts";
 import type { Route } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
+import { refuseBothSpellings } from "../../workloads/file/count-key.ts";
 import { isTable } from "../../config/toml/file.ts";
 import type { WorkloadReader, FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
@@ -56,22 +57,24 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   const { own, ofWorkload } = splitKeys(reader, table, path);
   const keys = readTable(reader, own, serviceKeys, path);
   const { name = shared.defaultName ?? "", min_available: minAvailable = null, concurrency = 0 } = keys;
+  refuseBothSpellings(reader, table, path);
+  const writtenCount = keys.instances ?? keys.replicas;
   const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
   // Routes that cannot be read bring their port all the same, or its lack would be reported too.
   const hasRoutes = routes.length > 0 || ["route", "routes"].some((key) => key in table && reader.isBroken([...path, key]));
   const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
   const scaling = parseScaling(reader, shared.around, tables, {
     path,
-    instances: keys.instances,
+    instances: writtenCount,
     minAvailable,
     concurrency,
     hasRoutes,
   });
-  const instances = keys.instances ?? scaling?.policy.min ?? 1;
+  const instances = writtenCount ?? scaling?.policy.min ?? 1;
   // A key that is wrong already gets no further fault.
   const isValid = (...key: Path): boolean => !reader.isBroken([...path, ...key]);
   if (name === "" && isValid("name")) reader.fault([...path, "name"], "name is missing", 'for example: name = "web"');
-  if (minAvailable !== null && minAvailable > instances && isValid("instances"))
+  if (minAvailable !== null && minAvailable > instances && isValid("instances") && isValid("replicas"))
     reader.fault(
       [...path, "min_available"],
       `min_available is above instances, which is ${instances}`,
@@ -82,12 +85,16 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
 
   const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, routes[0], shared), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
-  const rollout = buildRollout(deployment, shared.strategy);
 
   const spec = toSpec(workload.file, {});
   const hasBrokenPorts = reader.faults.some((fault) => [...path, "ports"].every((part, at) => fault.path[at] === part));
   if (!hasBrokenPorts) checkRoutePorts(reader, routes, spec.template.ports, [...path, "routes"]);
   const whyInPlace = inPlaceReason(spec) ?? (keys.in_place === true ? "has in_place = true" : undefined);
+  // The flag is for the whole application, so it passes over a service that has no choice.
+  const skipsStrategy = whyInPlace !== undefined && (shared.strategy ?? "immediate") !== "immediate";
+  const rollout = buildRollout(deployment, skipsStrategy ? "immediate" : shared.strategy);
+  const warnings = [...(workload.warnings ?? []), ...routePortWarnings(spec.template.ports, routes)];
+  if (skipsStrategy) warnings.push(`it ${whyInPlace}, so --strategy skips it, and a change replaces it in place`);
   if (whyInPlace !== undefined && (rollout.strategy !== "immediate" || keys.in_place === false))
     reader.fault(
       path,
@@ -107,7 +114,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
     settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },
     scaling,
     content: { version, routes, drain, concurrency, inPlace: whyInPlace !== undefined },
-    workload: { ...workload, warnings: [...(workload.warnings ?? []), ...routePortWarnings(spec.template.ports, routes)] },
+    workload: { ...workload, warnings },
   };
 }
 

@@ -2,6 +2,7 @@
 import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { isTable } from "../../config/toml/file.ts";
+import { findOtherSpelling } from "../../workloads/file/count-key.ts";
 import type { SpecFault } from "../../workloads/spec/fault.ts";
 
 type Table = Record<string, unknown>;
@@ -45,7 +46,7 @@ export function applyStage({ stages = {}, ...tree }: Table, stage: string | unde
     }
     if (entries.length > 0)
       staged[list] = entries.map((each, at) =>
-        Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each,
+        Object.hasOwn(overrides, names[at] ?? "") ? overridePart(each, overrides[names[at] ?? ""]) : each,
       );
   }
   return {
@@ -56,6 +57,13 @@ export function applyStage({ stages = {}, ...tree }: Table, stage: string | unde
         ? [...path, first, namesByList.get(first)?.[at] ?? "", ...inner]
         : [...path, first, ...(at === undefined ? [] : [at]), ...inner],
   };
+}
+
+/** A stage's `replicas` also replaces the `instances` of a service or job, and the other way round. */
+function overridePart(part: unknown, override: unknown): unknown {
+  if (!isTable(part) || !isTable(override)) return laid(part, override);
+  const replaced = new Set<unknown>(Object.keys(override).map(findOtherSpelling));
+  return laid(Object.fromEntries(Object.entries(part).filter(([key]) => !replaced.has(key))), override);
 }
 
 /** Tables merge key by key. Anything else, a list too, is replaced. */

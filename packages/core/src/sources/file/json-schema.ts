@@ -35,7 +35,8 @@ function workloadProperties(without: readonly string[] = []): Properties {
     const table = tableOf(propertiesOf(keys));
     return [name, { description: doc, ...(entriesMax === undefined ? table : listOf(table)) }];
   });
-  return Object.fromEntries([...Object.entries(propertiesOf(topKeys)), ...sections].filter(([name]) => !without.includes(name)));
+  const keys = propertiesOf({ ...topKeys, instances: topKeys.replicas });
+  return Object.fromEntries([...Object.entries(keys), ...sections].filter(([name]) => !without.includes(name)));
 }
 
 function blueprintProperties(): Properties {

@@ -124,7 +124,9 @@ describe("a workload file", () => {
 
   it.each([
     ["env.A = 1", "did you mean environment"],
-    ["instances = 3", "did you mean replicas?"],
+    ["count = 3", "did you mean replicas?"],
+    ["instances = 3\nreplicas = 3", "write only one of the two"],
+    ['instances = 2\ntype = "daemon"', "leave instances out"],
     ['depends_on = ["db"]', "did you mean uses?"],
     ['envFile = ".env"', "did you mean env_file?"],
     ["readinessProbe.path = 1", "did you mean [readiness]?"],

@@ -2,9 +2,11 @@
 import type { Path } from "../../config/toml/positions.ts";
 import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
 import { splitZone } from "../spec/cron.ts";
+import type { SpecFault } from "../spec/fault.ts";
 import { isName } from "../spec/keys/values.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
+import { refuseBothSpellings } from "./count-key.ts";
 import { liveBackupWarnings } from "./live-backup.ts";
 import { locateKey } from "./locate-key.ts";
 import { misspelling } from "./misspelt-reference.ts";
@@ -44,14 +46,24 @@ export function parseWorkloadFile(text: string, around: FileEnvironment, default
 
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
 export function readWorkloadTree(tree: Record<string, unknown>, around: FileEnvironment, defaultName: string) {
-  const { reader, file } = readWithReferences(tree, around);
+  const { instances, ...others } = tree;
+  const writesInstances = instances !== undefined && !("replicas" in tree);
+  const { reader, file } = readWithReferences(writesInstances ? { ...others, replicas: instances } : others, around);
+  refuseBothSpellings(reader, tree, []);
   const warnings = [...reader.notes, ...slippedKeyWarnings(file), ...liveBackupWarnings(file)];
   if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
     warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: collectSources(file, around), warnings };
   checkFile(workload, around, reader);
   checkSpec(workload, reader);
-  return { workload, faults: reader.faults };
+  return { workload, faults: writesInstances ? reader.faults.map(respellAsInstances) : reader.faults };
+}
+
+/** A fault names the key as the file has written it. */
+function respellAsInstances(fault: SpecFault): SpecFault {
+  if (fault.path[0] !== "replicas") return fault;
+  const respell = (text: string): string => text.replaceAll("replicas", "instances");
+  return { ...fault, path: ["instances"], message: respell(fault.message), hint: respell(fault.hint) };
 }
 
 /**

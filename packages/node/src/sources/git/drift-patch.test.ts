@@ -39,3 +39,8 @@ it("a patch that replaces a path by an uploaded artifact says that the repositor
   expect((await patchFor('artifact = "./app.jar"', 'artifact = "app:1"\nreplicas = 2')).notes).toEqual([]);
   expect((await patchFor('artifact = "app:1"', 'artifact = "app:2"')).notes).toEqual([]);
 });
+
+it("a patch keeps the file's spelling of the number of instances", async () => {
+  const { patch } = await patchFor('artifact = "app:1"\ninstances = 1', 'artifact = "app:1"\nreplicas = 2');
+  expect(patch).toContain("+instances = 2");
+});

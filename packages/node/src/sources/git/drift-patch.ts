@@ -26,7 +26,7 @@ import { idOf, objectText, parseId, type DeclaredObject } from "@aether/core/int
 import { showObject, type ObjectShown } from "@aether/core/internal/sources/object/routes";
 import { stringify } from "smol-toml";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { inOrderOf, placeEdit } from "./blueprint-edits.ts";
+import { inOrderOf, placeEdit, spellAsWritten } from "./blueprint-edits.ts";
 import type { FileReader } from "./commit-files.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { applyEdits, listEdits, parseText, withValue } from "./line-edits.ts";
@@ -154,7 +154,9 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
   const application = declared.kind === "application" ? (committed.spec as DeclaredApplication) : undefined;
   const wanted = application === undefined ? live : { ...live, spec: inOrderOf(application, live.spec as DeclaredApplication) };
   const edits = listEdits(toFileKeys(committed), toFileKeys(wanted), objectPath).map((edit) =>
-    application === undefined ? edit : placeEdit(declared.document, application, edit),
+    application === undefined
+      ? { ...edit, path: spellAsWritten(declared.document.positions, [], edit.path) }
+      : placeEdit(declared.document, application, edit),
   );
 
   const edited = applyEdits(declared.document.file, text, edits);

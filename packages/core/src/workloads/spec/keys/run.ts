@@ -154,7 +154,7 @@ export const runKeys = {
     tenants: free,
   },
   replicas: {
-    ...key(is.whole(0, replicasMax), "3", "`1`", "How many instances run. Not for a daemon."),
+    ...key(is.whole(0, replicasMax), "3", "`1`", "How many instances run. Not for a daemon. You can also write `instances`."),
     stored: field("replicas", between(0, replicasMax), { default: 1 }),
     tenants: free,
   },
