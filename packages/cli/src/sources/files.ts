@@ -47,7 +47,8 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
     mayLackImages: !isCommit,
     ...(isCommit && noEnvironment),
   });
-  const { faults: found, ...read } = readFiles(documents, { around, stage, name: chosenName(call) });
+  const prunes = call.command.flags.some(({ name }) => name === "prune") && call.switched("prune");
+  const { faults: found, ...read } = readFiles(documents, { around, stage, name: chosenName(call), allowsEmpty: !prunes });
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);

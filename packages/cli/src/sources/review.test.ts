@@ -13,9 +13,18 @@ const web = { "web.toml": workloadText() };
 describe("a file that declares nothing", () => {
   const empty = ["", "\uFEFF", " \r\n\t\n", "# generated\n# command = []\n", Buffer.from("\uFEFF\r\n", "utf16le")];
 
-  it.each(["validate", "diff", "apply"])("is refused by aether %s", async (verb) => {
+  it.each(["diff", "apply"])("is refused by aether %s --prune", async (verb) => {
     for (const text of empty)
-      await expect(aether(`${verb} DIR`, { ...web, "db.toml": text })).rejects.toThrow("db.toml:1:1: this file declares nothing");
+      await expect(aether(`${verb} DIR --prune`, { ...web, "db.toml": text })).rejects.toThrow(
+        "db.toml:1:1: this file declares nothing",
+      );
+  });
+
+  it("gives a warning where nothing is pruned", async () => {
+    for (const text of empty)
+      expect(await aether("validate DIR", { ...web, "db.toml": text })).toMatch(
+        /warning: DIR.db.toml declares nothing.*no faults/s,
+      );
   });
 
   it("on purpose has an empty table, as the export of a cluster without machines does", async () => {

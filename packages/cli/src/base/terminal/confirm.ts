@@ -33,5 +33,9 @@ export async function confirm(shell: Pick<Shell, "ask"> & Partial<Shell>, what: 
   if (!/^y(es)?$/i.test(typed.trim())) throw new Failure(exit.rejected, "not confirmed: nothing was changed", "");
 }
 
+/** For an act that an earlier release did unasked, and that destroys no data: a person is asked, and a script goes on. */
+export const confirmOnTerminal = (shell: Shell, what: string, yes: boolean): Promise<void> =>
+  confirm(shell, what, yes || !shell.inIsTerminal);
+
 const noTerminal = (what: string): Failure =>
   new Failure(exit.rejected, `${what}, and there is no terminal to confirm it on`, "add --yes if this is what you want");

@@ -2,10 +2,11 @@
 import { formatConfirmFlags } from "@aether/core/internal/delivery/copies/questions";
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
 import type { Plan } from "@aether/core/internal/sources/apply/shapes";
+import { declaresNothing } from "@aether/core/internal/sources/file/read";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
-import { confirm } from "../../base/terminal/confirm.ts";
+import { confirm, confirmOnTerminal } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -21,6 +22,8 @@ export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
     throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
   const files = await readAllFiles(call, shell);
+  if (files.others.some(declaresNothing) && !call.switched("dry-run"))
+    await confirmOnTerminal(shell, "a file declares nothing", call.switched("yes") || call.text("revision") !== undefined);
   const cluster = findClusterFile(files.clusters);
   if (cluster !== undefined && files.others.length === 0) {
     if ((call.text("revision") ?? call.text("owner")) !== undefined || call.switched("prune"))

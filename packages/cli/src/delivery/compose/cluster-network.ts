@@ -1,5 +1,6 @@
 /** What the conversion of a Compose project asks of the cluster's network and ports. */
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import { levelSupports, type Feature } from "@aether/core/internal/kernel/features";
 import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -36,14 +37,26 @@ async function findHostNetworkRemedy(
   return own.some(({ access }) => access.includes("host-network")) ? undefined : grantRemedy(name);
 }
 
-async function listRouted(api: Api, { name: application, services }: Blueprint): Promise<readonly string[]> {
-  const proxies = services.filter(({ workload }) => workload.file.ports?.some(({ host }) => host === 80));
+async function listRouted(api: Api, blueprint: Blueprint): Promise<readonly string[]> {
+  const proxies = blueprint.services.filter(({ workload }) => workload.file.ports?.some(({ host }) => host === 80));
   if (proxies.length === 0) return [];
+  const routesOf = await readRoutes(api, blueprint);
+  return proxies.map(({ name }) => name).filter((name) => routesOf(name).length > 0);
+}
+
+/** The routes that each service has now, by the name that the blueprint gives it. */
+export async function readRoutes(
+  api: Api,
+  { name: application, renames }: Blueprint,
+): Promise<(name: string) => readonly Route[]> {
   const { items } = await allItems(api, routingsRoute, {});
-  // A member of 0.6.0 gives no full names, and its ids are the names.
-  const hasRoute = (name: string): boolean =>
-    items.some(
-      ({ service, fullName = `${application}/${service}`, routes }) => fullName === `${application}/${name}` && routes.length > 0,
-    );
-  return proxies.map(({ name }) => name).filter(hasRoute);
+  return (name) => {
+    const formerName = renames?.parts?.find(({ to }) => to === name)?.from ?? name;
+    const fullNames = [application, renames?.application ?? application].flatMap((each) => [
+      `${each}/${name}`,
+      `${each}/${formerName}`,
+    ]);
+    // A member of 0.6.0 gives no full names, and its ids are the names.
+    return items.find(({ service, fullName = `${application}/${service}` }) => fullNames.includes(fullName))?.routes ?? [];
+  };
 }

@@ -16,7 +16,8 @@ import { volumesRoute } from "../../base/placement/volumes.ts";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { listStoredVolumes } from "./convert/stored-volumes.ts";
 import { readClusterImages, unreadImages } from "./images.ts";
-import { fitLimits, readRunning, targetAt } from "./fit-limits.ts";
+import { fitLimits, readRunningSpecs, targetAt, toTemplates } from "./fit-limits.ts";
+import { withholdLabelRoutes } from "./withheld-routes.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
@@ -42,13 +43,18 @@ export function readComposeBlueprint(
     const isTenant = (complete.tenant ?? ownTenant) !== undefined;
     const network = await readClusterNetwork(api, complete, isTenant);
     const volumes = listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items, complete.renames);
-    const running = await readRunning(api, complete);
+    const specs = await readRunningSpecs(api, complete);
+    const running = toTemplates(specs);
     const destination = { volumes, running, lacksMountOptions: !network.supports("mountOptions"), isTenant };
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
     const images = network.supports("processors")
       ? await readImages(complete, shell, api, ownTenant)
       : unreadImages(complete, `the cluster is below feature level ${levelFor("processors")}`);
-    imported = importProject(call, shell.env, choices, undefined, destination, network, images);
+    const convert = (withholdsLabelRoutes: boolean): Imported =>
+      importProject(call, shell.env, choices, undefined, destination, { ...network, withholdsLabelRoutes }, images);
+    imported = convert(false);
+    const withheld = await withholdLabelRoutes(api, imported.blueprint, [...specs.values()], () => convert(true));
+    if (withheld !== undefined && !call.switched("label-routes")) imported = withheld;
     return completeBlueprint(imported);
   };
   let fitted: Promise<Blueprint> | undefined;

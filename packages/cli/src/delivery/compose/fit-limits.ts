@@ -7,7 +7,7 @@ import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import type { Sized } from "@aether/core/internal/workloads/spec/limits";
-import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { readWorkload } from "../../base/placement/read.ts";
@@ -82,8 +82,14 @@ function reserveLimit(file: File, resource: Resource): File {
   return { ...others, [resource]: file[`${resource}_limit`] || Math.max(file[resource] ?? 0, assumedLimit[resource]) };
 }
 
-/** The templates of the application's services and jobs, by the names that the blueprint gives them. */
-export async function readRunning(api: Api, { name, renames }: Blueprint): Promise<ReadonlyMap<string, Template>> {
+export const readRunning = async (api: Api, blueprint: Blueprint): Promise<ReadonlyMap<string, Template>> =>
+  toTemplates(await readRunningSpecs(api, blueprint));
+
+export const toTemplates = (specs: ReadonlyMap<string, WorkloadSpec>): ReadonlyMap<string, Template> =>
+  new Map(Array.from(specs, ([name, { template }]) => [name, template]));
+
+/** The specs of the application's services and jobs, by the names that the blueprint gives them. */
+export async function readRunningSpecs(api: Api, { name, renames }: Blueprint): Promise<ReadonlyMap<string, WorkloadSpec>> {
   const own = (await allItems(api, servicesRoute, {})).items.filter(
     ({ application }) => application === name || application === renames?.application,
   );
@@ -91,11 +97,11 @@ export async function readRunning(api: Api, { name, renames }: Blueprint): Promi
     ...own.flatMap((service) => service.sides.slice(0, 1).map(({ workload }) => ({ part: service, id: workload }))),
     ...(own[0]?.jobs ?? []).map((job) => ({ part: job, id: job.name })),
   ];
-  const templates = new Map<string, Template>();
+  const specs = new Map<string, WorkloadSpec>();
   for (const { part, id } of workloads) {
     const shown = await readWorkload(api, id).catch(orNew);
     const present = nameInApplication(part);
-    if (shown !== null) templates.set(renames?.parts?.find(({ from }) => from === present)?.to ?? present, shown.spec.template);
+    if (shown !== null) specs.set(renames?.parts?.find(({ from }) => from === present)?.to ?? present, shown.spec);
   }
-  return templates;
+  return specs;
 }

@@ -11,19 +11,33 @@ interface Cluster {
   readonly featureLevel?: number;
   readonly tenant?: string;
   readonly granted?: readonly string[];
+  readonly routes?: readonly { readonly host: string; readonly path: string }[];
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly memoryLimitBytes?: number;
   /** What `web` runs with: the paths of its read-only copies, and the bytes that each of its volumes holds. */
   readonly copies?: readonly string[];
   readonly volumes?: Readonly<Record<string, number>>;
 }
 
-function playCluster({ featureLevel = 7, granted = [], copies = [], volumes = {} }: Cluster): Api {
+function playCluster({
+  featureLevel = 7,
+  granted = [],
+  copies = [],
+  volumes = {},
+  routes = [],
+  labels = {},
+  memoryLimitBytes,
+}: Cluster): Api {
   const template = {
     resources: {},
+    ports: [],
+    memoryLimitBytes,
     volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
     container: { assets: copies.map((path) => ({ path })) },
   };
   const page = {
     index: 1,
+    routings: [{ service: "web", routes }],
     services: [{ name: "web", application: "shop", fullName: "shop/web", sides: [{ workload: "web" }] }],
     volumes: Object.entries(volumes).map(([name, usedBytes]) => ({
       id: `web.0.${name}`,
@@ -31,17 +45,17 @@ function playCluster({ featureLevel = 7, granted = [], copies = [], volumes = {}
       usedBytes,
     })),
   };
-  const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template } };
+  const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template, labels } };
   return { call: async () => answer, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
 }
 
-async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<string, string>> = {}) {
+async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<string, string>> = {}, flag = "") {
   const file = projectWith({ "compose.yaml": `services:\n  web: { image: web, ${keys} }\nvolumes: { conf: }\n`, ...files });
-  const call = { args: { file }, texts: () => [] } as unknown as Invocation;
+  const call = { args: { file }, texts: () => [], switched: (name: string) => name === flag } as unknown as Invocation;
   const shell = { env: {}, err: () => undefined } as unknown as Shell;
   const read = readComposeBlueprint(call, shell, {}, async () => new Map());
   const { services, warnings } = await read.forCluster(playCluster(cluster), cluster.tenant);
-  return { web: services[0]!.workload.file, told: warnings.join("\n") };
+  return { web: services[0]!.workload.file, routes: services[0]!.content.routes, told: warnings.join("\n") };
 }
 
 describe("network_mode: host", () => {
@@ -139,24 +153,63 @@ describe("a bound folder that is not uploaded", () => {
       "data/rows": content,
     });
     const call = { args: { file }, texts: () => [], switched: (name: string) => flag && name === "start-empty" };
-    const shell = { env: {}, err: () => undefined, inIsTerminal: typed !== undefined, ask: async () => typed };
+    let printed = "";
+    const shell = {
+      env: {},
+      err: (text: string) => (printed += text),
+      inIsTerminal: typed !== undefined,
+      ask: async () => typed,
+    };
     const read = readComposeBlueprint(call as unknown as Invocation, shell as unknown as Shell, {}, async () => new Map());
     await read.forCluster(playCluster(cluster));
     await read.confirmEmptyStart();
+    return printed;
   }
   const content = "SQLite format 3\0";
 
-  it("does not start empty unasked", async () => {
-    await expect(deploy({}, {})).rejects.toMatchObject({
-      message: expect.stringContaining("./data: it has more than 32 MiB"),
-      hint: expect.stringMatching(/--start-empty.*aether import data shop/),
-    });
+  it("gives a warning in a script, and a question on a terminal", async () => {
+    expect(await deploy({}, {})).toMatch(/warning: .*data: it has more than 32 MiB.*aether import data shop/s);
     await expect(deploy({}, { content, typed: "" })).rejects.toThrow("not confirmed");
   });
 
   it("is deployed with consent, and once its volume exists", async () => {
-    await expect(deploy({}, { content, flag: true })).resolves.toBeUndefined();
-    await expect(deploy({}, { content, typed: "y" })).resolves.toBeUndefined();
-    await expect(deploy({ volumes: { data: 0 } }, { content })).resolves.toBeUndefined();
+    await expect(deploy({}, { content, flag: true })).resolves.not.toContain("not uploaded");
+    await expect(deploy({}, { content, typed: "y" })).resolves.toContain("not uploaded");
+    await expect(deploy({ volumes: { data: 0 } }, { content })).resolves.not.toContain("not uploaded");
+  });
+});
+
+describe("a host in Traefik's labels", () => {
+  const keys = 'labels: ["traefik.http.routers.web.rule=Host(`shop.example.com`)"]';
+  const routed = [{ host: "shop.example.com" }];
+
+  it("becomes no route until somebody asks for it, whatever else changes in the project", async () => {
+    const first = await deployWeb(keys, {});
+    expect(first.routes).toEqual([]);
+    expect(first.told).toContain("--label-routes");
+    const later = { labels: toSpec(first.web, {}).labels, memoryLimitBytes: 0 };
+    expect((await deployWeb(keys, later)).routes).toEqual([]);
+    const asked = await deployWeb(keys, later, {}, "label-routes");
+    expect(asked.routes).toMatchObject(routed);
+    expect(asked.web.labels).toBeUndefined();
+  });
+
+  it("becomes a route in a project of a later release, or whose labels have made a route before", async () => {
+    expect((await deployWeb(keys, { memoryLimitBytes: 0 })).routes).toMatchObject(routed);
+    expect((await deployWeb(keys, { routes: [{ host: "old.example.com", path: "/" }] })).routes).toMatchObject(routed);
+  });
+});
+
+it("--strategy takes a filled bind as a copy, and skips a database", () => {
+  function strategiesOf(services: string) {
+    const file = projectWith({ "compose.yaml": `services: { ${services} }\nvolumes: { data: }\n`, "html/index.html": "hello" });
+    const call = { args: { file }, texts: () => [] } as unknown as Invocation;
+    const read = readComposeBlueprint(call, { env: {} } as Shell, { strategy: "canary" });
+    return Object.fromEntries(read.services.map(({ name, settings }) => [name, settings.rollout.strategy]));
+  }
+  expect(strategiesOf("web: { image: web, volumes: [./html:/www] }")).toEqual({ web: "canary" });
+  expect(strategiesOf("web: { image: web }, db: { image: db, volumes: [data:/data] }")).toEqual({
+    web: "canary",
+    db: "immediate",
   });
 });

@@ -114,6 +114,8 @@ export const deployCommands: readonly CommandSpec[] = [
       { name: "confirm-copy", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
       ...composeFlags,
       { name: "start-empty", kind: "switch", about: "agree that Compose folders which are not uploaded start empty" },
+      { name: "label-routes", kind: "switch", about: "give a Compose project from 0.6.0 the routes of its labels" },
+      { ...yes, about: "do not ask before an update goes below min_available" },
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },

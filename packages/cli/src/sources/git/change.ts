@@ -59,6 +59,7 @@ async function store(
 ) {
   const spec = await withSupportedForge(api, given, call);
   if (spec.appName !== undefined) await requireFeature(api, "applicationCopies", "--app-name");
+  if (spec.pruneServing === true) await requireFeature(api, "pruneServing", "--prune-serving");
   let isChanged = false;
   for (const [path, value] of secrets) {
     const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));

@@ -26,6 +26,7 @@ const settings: readonly Flag[] = [
   text("app-name", "NAME", "deploy its one blueprint as a copy with this name, and nothing else"),
   duration("interval", "how often the leader polls (default 1m)"),
   { name: "prune", kind: "switch", about: "remove what the source owns, and no file has any more" },
+  { name: "prune-serving", kind: "switch", about: "prune services and entrances without approval" },
   { name: "prune-max", kind: "integer", placeholder: "N", about: "more removals wait for approval (default 5, and half of all)" },
   {
     ...text("drift", "MODE", "others' changes: refuse (default), record or correct"),

@@ -39,6 +39,7 @@ export function statusText(source: GitSourceShown): string {
   const manner = [
     `every ${humanDuration(spec.intervalMs)}`,
     spec.prune ? "prunes" : [],
+    spec.prune && spec.pruneServing === true ? "also what serves" : [],
     spec.signers ? "signed commits only" : [],
   ];
   const blocks: readonly Block[] = [

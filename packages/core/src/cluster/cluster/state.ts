@@ -56,6 +56,8 @@ export interface ClusterRow {
   readonly featureLevel: number;
   /** Index of the entry that raised it to level 6; not there in a cluster that began with that. */
   readonly level6Index?: number;
+  /** Index of the entry that raised it from level 6 to 8 or above. A raise to level 7 has left no index. */
+  readonly dataProtectionIndex?: number;
   /** The next member number to mint. Numbers only grow. */
   readonly nextMember: number;
   readonly state: "forming" | "ready";
@@ -160,6 +162,9 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
         featureLevel: event.level,
         ...(!levelSupports(row.featureLevel, "tenantIsolation") &&
           levelSupports(event.level, "tenantIsolation") && { level6Index: context.index }),
+        ...(levelSupports(row.featureLevel, "gitSources") &&
+          !levelSupports(row.featureLevel, "dataProtection") &&
+          levelSupports(event.level, "pruneServing") && { dataProtectionIndex: context.index }),
         ...(!levelSupports(row.featureLevel, "privateNetwork") &&
           levelSupports(event.level, "privateNetwork") && { configuration: countingFirst(row.configuration) }),
       };

@@ -1,6 +1,5 @@
-/** How a blueprint's new release of a service replaces the stable one, and when it cannot. `row` is undefined for a new service. */
+/** How a blueprint's new release of a service replaces the stable one. `row` is undefined for a new service. */
 import { supports } from "../../cluster/cluster/state.ts";
-import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isStateful } from "../../scheduling/plan/careful-update.ts";
@@ -23,16 +22,13 @@ export function chooseRollout(world: World, declared: DeclaredService, row: Serv
   return hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
 }
 
-/** Refuses an update that `min_available` would hold until its deadline. */
-export function floorRefusal(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rejection | null {
+/** Warns of an update that cannot keep `min_available`, because that is all instances. */
+export function floorWarnings(world: World, declared: DeclaredService, row: ServiceRow | undefined): readonly string[] {
   const { minAvailable } = declared.settings;
   const total = totalAfter(declared, row);
-  if (minAvailable === null || minAvailable < total || !stopsStatefulInstances(declared, row)) return null;
-  return reject(
-    "conflict",
-    `${fullNameOf(world, declared.name)} has min_available = ${minAvailable} of ${total}, so no instance could stop for the update`,
-    total === 1 ? "remove min_available, or add an instance" : `write min_available = ${total - 1}, or add an instance`,
-  );
+  if (minAvailable === null || minAvailable < total || !stopsStatefulInstances(declared, row)) return [];
+  const name = fullNameOf(world, declared.name);
+  return [`${name} has min_available = ${minAvailable} of ${total}, and its update takes one instance down at a time`];
 }
 
 const totalAfter = ({ settings }: DeclaredService, row: ServiceRow | undefined): number => sizeAfter(row, settings, "new").total;

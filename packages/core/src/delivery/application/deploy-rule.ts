@@ -52,7 +52,7 @@ import { forgottenLeftovers } from "./deployment-retention.ts";
 import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
 import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
-import { chooseRollout, floorRefusal } from "./choose-rollout.ts";
+import { chooseRollout, floorWarnings } from "./choose-rollout.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { guardWarnings, handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -118,6 +118,9 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   }
 
   const jobChanges = planJobs(world, command, jobs, comparison, context.at);
+  const shortfalls = changes.flatMap(({ action, declared, row }) =>
+    action === "release" ? floorWarnings(world, declared, row) : [],
+  );
   const answer: DeployPlan = {
     services: changes.map((change) => showChange(command.id, change)),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
@@ -132,7 +135,9 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
         command.services.map(({ content }) => content.spec),
       ),
       ...copy.warnings,
+      ...shortfalls,
     ],
+    ...(shortfalls.length > 0 && { shortfalls }),
     ...copy.answer,
   };
   if (command.dryRun === true) return { events: [], answer };
@@ -215,8 +220,7 @@ function serviceRefusal(world: World, context: DecideContext, command: Deploy, c
 
   // A tenant's new service may not take a name that a workload without a tenant uses.
   const usedName = row === undefined ? usedNameRefusal(world, context.actor, name) : null;
-  const floor = change.action === "release" ? floorRefusal(world, declared, row) : null;
-  const refusal = usedName ?? floor ?? validateRelease(world, context, name, release, command.dryRun);
+  const refusal = usedName ?? validateRelease(world, context, name, release, command.dryRun);
   if (refusal === null) return scalingRefusal(world, context.actor, settings, command.dryRun);
   // If another service of this application has one of the routes, a conflict gets the hint on how to hand a route over.
   const hint = refusal.reason === "conflict" ? handoverHint(world, command.id, name, content.routes) : undefined;

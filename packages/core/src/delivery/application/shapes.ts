@@ -63,6 +63,8 @@ export const DeployPlan = Schema.Struct({
   jobs: Schema.optionalKey(Schema.Array(JobPlanned)),
   /** What `renamed_from` renames. Absent if nothing. */
   renamed: Schema.optionalKey(Renamed),
+  /** Those of the warnings that name an update which goes below `min_available`. Absent if there are none. */
+  shortfalls: Schema.optionalKey(Texts),
   /** Deployments that are rolled back for it. */
   replaced: Texts,
   /** Services of the application that the blueprint lacks. They run on. */

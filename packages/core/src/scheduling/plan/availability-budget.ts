@@ -153,10 +153,9 @@ export class AvailabilityBudget {
     return this.#unprovenCount > 0 || this.#downInstances.some(isBeingReplaced);
   }
 
-  /** A restart or a way back takes one instance also where `min_available` is all of them. Otherwise a leaked secret could never be replaced. */
+  /** A restart or an update takes one instance also where `min_available` is all of them. Otherwise a leaked secret could never be replaced. */
   #floorFor(cause: TakeDownCause): number {
-    const isStrict = cause === "move" || (cause === "update" && this.#careful?.isNewRelease === true);
-    return isStrict ? this.#minAvailable : Math.min(this.#minAvailable, this.#workload.row.spec.replicas - 1);
+    return cause === "move" ? this.#minAvailable : Math.min(this.#minAvailable, this.#workload.row.spec.replicas - 1);
   }
 
   #mayMoveBeyondBudget(placement: Placement): boolean {

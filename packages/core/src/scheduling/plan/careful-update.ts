@@ -19,8 +19,6 @@ export interface CarefulUpdate {
   readonly healthyMs: number;
   /** How many further instances may be replaced, ready or not. The availability budget may allow fewer. */
   readonly replacementsLeft: number;
-  /** It brings a blueprint's release. A way back may go below `min_available` where that is all instances, or it could never begin. */
-  readonly isNewRelease: boolean;
   /** When the deployment was requested. Undefined on the way back. */
   readonly requestedAt?: number;
   /** The deployment is paused, or waits at its gate. */
@@ -41,12 +39,12 @@ export function findCarefulUpdate(world: World, workload: Workload, instances: r
     // The workload gets the stable template back only an entry after the rollback has begun. No instance may get the other one meanwhile.
     const { spec, earlier } = workload.row;
     const isTakenBack = earlier.length > 0 && !isSameJson(spec.template, service.row.stable?.spec.template ?? null);
-    return { healthyMs, replacementsLeft: isTakenBack ? 0 : Infinity, isNewRelease: false, isWaiting: false };
+    return { healthyMs, replacementsLeft: isTakenBack ? 0 : Infinity, isWaiting: false };
   }
   const wanted = instances.filter(({ inSpec, slot }) => inSpec && wantsInstance(workload.row, slot));
   const replacementsLeft = countReplacementsLeft(world, workload, wanted, deployment);
-  const { cause, requestedAt, state } = deployment;
-  return { healthyMs, replacementsLeft, isNewRelease: cause === "deploy", requestedAt, isWaiting: state === "waiting" };
+  const { requestedAt, state } = deployment;
+  return { healthyMs, replacementsLeft, requestedAt, isWaiting: state === "waiting" };
 }
 
 /** Whether the deployment's step has a gate that nobody has opened yet. */

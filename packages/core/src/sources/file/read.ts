@@ -57,6 +57,8 @@ export interface ReadOptions {
   readonly stage?: string | undefined;
   /** The name of the one blueprint among the files, in place of its own. Files of other kinds are then left out. */
   readonly name?: string | undefined;
+  /** Nothing is pruned, so an empty file removes nothing, and gives only a warning. */
+  readonly allowsEmpty?: boolean;
 }
 
 export function readFiles(documents: readonly TextDocument[], options: ReadOptions): ReadFiles {
@@ -68,11 +70,13 @@ export function readFiles(documents: readonly TextDocument[], options: ReadOptio
     ...(byKind.blueprint ?? []).map((document) => readApplication(document, options)),
   ];
   const objects = parts.flatMap((part) => part.objects);
+  const empty = documents.filter(declaresNothing);
+  const refused = options.allowsEmpty === true ? [] : empty;
   return {
     objects,
     clusters: byKind["cluster file"] ?? [],
-    faults: [...documents.flatMap(refuseEmpty), ...parts.flatMap((part) => part.faults), ...repeatedObjects(objects)],
-    warnings: parts.flatMap((part) => part.warnings),
+    faults: [...refused.map(refuseEmpty), ...parts.flatMap((part) => part.faults), ...repeatedObjects(objects)],
+    warnings: [...empty.map(({ file }) => `${file} declares nothing; ${emptyHint}`), ...parts.flatMap((part) => part.warnings)],
   };
 }
 
@@ -100,15 +104,19 @@ export function kindOf({ file, text, tree }: TextDocument): FileKind {
   return kindsOfTree(tree).find((kind) => kind !== "cluster file") ?? ("name" in tree ? "workload file" : "fleet file");
 }
 
-/**
- * A generator that fails leaves an empty file, and pruning would then remove what the file had. JSON is exempt, because somebody has
- * written its `{}`.
- */
-function refuseEmpty({ file, text, tree }: TextDocument): readonly PlacedFault[] {
-  if (Object.keys(tree).length > 0 || /^\s*\{/.test(text)) return [];
-  const hint = "check what has written it, or delete it; a file that is meant to have no objects needs the line [classes]";
-  return [{ file, line: 1, column: 1, message: "this file declares nothing", hint }];
-}
+/** JSON is exempt, because somebody has written its `{}`. */
+export const declaresNothing = ({ text, tree }: TextDocument): boolean => Object.keys(tree).length === 0 && !/^\s*\{/.test(text);
+
+const emptyHint = "check what has written it, or delete it; a file that is meant to have no objects needs the line [classes]";
+
+/** A generator that fails leaves an empty file, and pruning would then remove what the file had. */
+const refuseEmpty = ({ file }: TextDocument): PlacedFault => ({
+  file,
+  line: 1,
+  column: 1,
+  message: "this file declares nothing",
+  hint: emptyHint,
+});
 
 type Part = Omit<ReadFiles, "clusters">;
 

@@ -80,7 +80,7 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
       ...notes,
       ...command.notes,
       ...planned.plan.warnings.filter((text) => text.startsWith("this removes from")),
-      ...noteStakes(stakes),
+      ...noteStakes(world, source, stakes),
     ]),
   };
   const gate = findGate(world, source, command, planned);

@@ -26,6 +26,7 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { cutLine } from "./lines.ts";
 import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
+import { resolveSpec } from "./prune-serving.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
@@ -82,7 +83,7 @@ function decideSet(world: World, id: string, spec: SourceSpec, context: DecideCo
 
   // `issue` counts the times that the name was added as an operator. Bootstrap's certificates have the issue 0, and at first no row.
   const sponsor = { name: context.actor.name, issue: operatorOf(world, context.actor.name)?.issue ?? 0 };
-  const isUnchanged = existing !== undefined && isSameJson([existing.spec, existing.sponsor], [spec, sponsor]);
+  const isUnchanged = existing !== undefined && isSameJson([resolveSpec(world, existing), existing.sponsor], [spec, sponsor]);
   if (isUnchanged) return nothing;
   return { events: [events.GitSourceSet.of(id, { spec, issue: sponsor.issue })] };
 }
@@ -93,6 +94,7 @@ function validateSettings(world: World, spec: SourceSpec, previous: SourceSpec |
   if (contradiction !== null) return contradiction;
   if (spec.appName !== undefined && !supports(world, "applicationCopies"))
     return refuseFeature("applicationCopies", "--app-name");
+  if (spec.pruneServing === true && !supports(world, "pruneServing")) return refuseFeature("pruneServing", "--prune-serving");
   const movedToken = previous === undefined ? null : movedTokenRefusal(previous, spec);
   if (movedToken !== null) return movedToken;
   if (spec.forge?.logs === true && !supports(world, "forgeLogs"))
@@ -182,7 +184,7 @@ function decideResume(
   // A tenant's people may not set a source, so they cannot become its sponsor.
   if (tenantOf(context.actor) !== undefined)
     return reject("forbidden", `git source ${id} has stopped: ${whyNoSponsor}`, "ask an operator of the whole cluster");
-  const sponsored = decideSet(world, id, source.row.spec, context);
+  const sponsored = decideSet(world, id, resolveSpec(world, source.row), context);
   if ("rejected" in sponsored) return sponsored;
   return { events: [...sponsored.events, ...resumed] };
 }

@@ -129,6 +129,39 @@ it("a commit that puts no volume at stake is approved by its digest alone, as cl
   expect(commit("prune", database())).toBe("GitCommitApplied");
 });
 
+describe("a source of 0.6.0", () => {
+  const web = { "web.toml": workloadText('[[ports]]\nname = "http"'), "entrances.toml": "[entrances.a1]" };
+
+  function upgraded(texts: Texts) {
+    const source = following(texts, true, 6);
+    source.bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
+    return source;
+  }
+
+  it("prunes what serves without approval, before and after the upgrade is finalized", () => {
+    for (const { commit, shown } of [following(web, true, 6), upgraded(web)]) {
+      expect(commit("prune", {})).toBe("GitCommitApplied");
+      expect(shown().applied?.plan.notes).toContain("web stops serving");
+    }
+  });
+
+  it("keeps that when another setting changes", () => {
+    const { bench, commit, shown } = upgraded(web);
+    bench.must(SetGitSource.of("fleet", { spec: { ...shown().spec, intervalMs: 5_000 } }));
+    expect(commit("prune", {})).toBe("GitCommitApplied");
+  });
+
+  it("waits once the setting is unset", () => {
+    const { bench, commit } = upgraded(web);
+    bench.must(SetGitSource.of("fleet", { spec: plainSpec }));
+    expect(commit("prune", {})).toBe("GitCommitGated");
+  });
+
+  it("waits for a volume with data", () => {
+    expect(upgraded(database()).commit("prune", {})).toBe("GitCommitGated");
+  });
+});
+
 it("a renamed workload waits also without pruning, since it would start empty", () => {
   const { commit, shown } = following(database(), false);
   expect(commit("rename", { "postgres.toml": workloadText(volumeText()) })).toBe("GitCommitGated");

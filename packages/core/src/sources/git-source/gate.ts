@@ -13,6 +13,7 @@ import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
 import { faultsMax } from "./events.ts";
 import { cutLines } from "./lines.ts";
+import { prunesServing } from "./prune-serving.ts";
 import { actorOf, type GitSource } from "./state.ts";
 import { formatVolumeReasons, volumeLinesMin } from "./volume-reasons.ts";
 
@@ -30,7 +31,7 @@ const removalsMax = 5;
 export function findGate(world: World, source: GitSource, command: typeof ApplyGitCommit.Type, planned: Planned): Gate {
   const { stakes = noStakes, revision } = planned.plan;
   const volumes = unconfirmedVolumes(stakes);
-  const stopped = stakes.serving.filter(({ stops }) => stops).map(formatServingAtStake);
+  const stopped = prunesServing(world, source.row) ? [] : stakes.serving.filter(({ stops }) => stops).map(formatServingAtStake);
   const others = cutLines([...findGateReasons(world, source, command, planned), ...stopped]);
   const reasons = cutLines([...formatVolumeReasons(volumes, Math.max(volumeLinesMin, faultsMax - others.length)), ...others]);
   // A volume's usage changes with each write, so an approval that quoted it would never hold.
@@ -41,8 +42,10 @@ export function findGate(world: World, source: GitSource, command: typeof ApplyG
 }
 
 /** What is at stake and waits for nobody, such as the empty volumes of new instances. */
-export const noteStakes = ({ volumes, serving }: Stakes = noStakes): readonly string[] =>
-  formatStakes({ volumes: volumes.filter(({ needsConsent }) => !needsConsent), serving: serving.filter(({ stops }) => !stops) });
+export function noteStakes(world: World, { row }: GitSource, { volumes, serving }: Stakes = noStakes): readonly string[] {
+  const noted = prunesServing(world, row) ? serving : serving.filter(({ stops }) => !stops);
+  return formatStakes({ volumes: volumes.filter(({ needsConsent }) => !needsConsent), serving: noted });
+}
 
 function findGateReasons(
   world: World,
@@ -57,13 +60,14 @@ function findGateReasons(
     events.filter(({ type }) => type === ServiceRemovalOrdered.type).length;
   const owned = world.countBy(ownerships, "owner", actorOf(id, row.spec).name);
   const { pruneMax } = row.spec;
+  const closed = prunesServing(world, row) ? [] : objects.filter(({ kind }) => kind === entrances.name);
   const reasons = [
     !descends && `the history was rewound or rewritten: it does not descend from the applied commit ${base?.slice(0, 12)}`,
     removals > (pruneMax ?? removalsMax) &&
       `it removes ${removals} ${removals === 1 ? "object" : "objects"}, and the limit is ${pruneMax ?? removalsMax}`,
     pruneMax === undefined && 2 * objects.length > owned && `it removes ${objects.length} of the source's ${owned} objects`,
     row.isRestored && removals > 0 && "it is the first to remove anything after a restore",
-    ...objects.filter(({ kind }) => kind === entrances.name).map(({ name }) => `it closes the entrance on ${name}`),
+    ...closed.map(({ name }) => `it closes the entrance on ${name}`),
     ...mentions
       .filter(({ object }) => objects.some((each) => idOf(each) === object))
       .map(

@@ -29,7 +29,11 @@ const backup: BackupCodec<GitSourceRow> = {
     const { spec, commit } = wanted as typeof Wanted.Type;
     return { ...freshSource, ...(observed as object | undefined), spec, base: commit };
   },
-  level: (wanted) => ((wanted as typeof Wanted.Type).spec.appName === undefined ? 0 : levelFor("applicationCopies")),
+  level: (wanted) => {
+    const { spec } = wanted as typeof Wanted.Type;
+    if (spec.pruneServing === true) return levelFor("pruneServing");
+    return spec.appName === undefined ? 0 : levelFor("applicationCopies");
+  },
   restore: (id, _now, wanted) =>
     wanted === undefined ? [GitSourceRemoved.of(id, {})] : decoded(Wanted, wanted, (each) => [GitSourceRestored.of(id, each)]),
 };

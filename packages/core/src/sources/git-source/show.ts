@@ -6,6 +6,7 @@ import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { ownerships } from "../ownership/state.ts";
 import { Commit, Faults, listedMax, Summary } from "./events.ts";
 import { driftOf, evaluateCommit, findCommitLines, findHeld, findHeldSecrets, whyStopped } from "./progress.ts";
+import { resolveSpec } from "./prune-serving.ts";
 import { SourceSpec } from "./spec.ts";
 import { actorOf, type GitSource, type GitSourceRow } from "./state.ts";
 
@@ -86,7 +87,7 @@ export function showSource(world: World, source: GitSource, now: number): GitSou
     version,
     state,
     reason,
-    spec,
+    spec: resolveSpec(world, row),
     owner,
     objects: world.countBy(ownerships, "owner", owner),
     sponsor: row.sponsor?.name ?? null,

@@ -58,6 +58,8 @@ export const SourceSpec = Schema.Struct({
   prune: Schema.Boolean,
   /** A commit that removes more objects waits for approval. Default: `removalsMax` in gate.ts. */
   pruneMax: optional(between(0, 5_000)),
+  /** Pruning a service or an entrance needs no approval. Feature level 8. */
+  pruneServing: optional(Schema.Literal(true)),
   /** What becomes of another's change. */
   drift: Schema.Literals(driftModes),
   /** PEM, trusted in place of the system's authorities. */

@@ -176,11 +176,16 @@ describe("an update", () => {
     expect(site.releases()).toBe("2 2 1");
   });
 
-  it("is refused if min_available leaves no instance to stop", async () => {
+  it("goes one instance at a time, with a warning, if min_available is all instances", async () => {
     const site = await Database.serving("min_available = 3");
-    expect(site.refusal(site.command(database(2, "min_available = 3")))).toMatch(
-      /min_available = 3 of 3, so no instance could stop/,
-    );
+    const warnings = expect.arrayContaining([expect.stringContaining("min_available = 3 of 3")]);
+    expect(site.try(site.command(database(2, "min_available = 3")))).toMatchObject({
+      answer: { warnings, shortfalls: warnings },
+    });
+    await site.pass(2_000);
+    expect(site.releases()).toBe("2 1 1");
+    await site.pass(200_000);
+    expect(site.releases()).toBe("2 2 2");
   });
 });
 

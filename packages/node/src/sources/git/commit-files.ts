@@ -96,6 +96,7 @@ export class FileReader {
         around: (file) => this.#around(file, missing),
         stage: this.#spec.stage,
         name: this.#spec.appName,
+        allowsEmpty: !this.#spec.prune,
       });
       if (missing.size === 0) return read;
       for (const entry of missing) {

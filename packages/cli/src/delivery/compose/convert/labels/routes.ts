@@ -44,6 +44,11 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     c.note("changed", place, `${service.place.key} gets no route, because ${fault}`, byHand);
     return served;
   }
+  if (c.network?.withholdsLabelRoutes === true) {
+    const message = `${service.place.key} gets no route from its labels, because the project runs without one`;
+    c.note("changed", place, message, "to publish these hosts, deploy once with --label-routes");
+    return served;
+  }
   const ports = [...served.ports];
   const resolved = merged.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
   const routes = resolved.map((route) => {
