@@ -1,6 +1,6 @@
 /** From the command line to a running daemon and its exit code. */
 import { ownProgram } from "../cluster/upgrade/program.ts";
-import { collectBuffersYoung, releaseMemoryAfterBursts } from "./collector.ts";
+import { collectBuffersYoung } from "./collector.ts";
 import { parseConfiguration, findText } from "./configuration.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
@@ -70,7 +70,6 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
   const program = await loadProgram();
   if ("errors" in program) return refuse(program.errors);
   collectBuffersYoung();
-  releaseMemoryAfterBursts();
   process.exit(await program.runDaemon(loaded, failpoints));
 }
 
