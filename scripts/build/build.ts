@@ -18,7 +18,6 @@ import { lazyBuiltins } from "./lazy-builtins.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
-import { packedParts } from "./packed-parts.ts";
 import { buildFolder, buildRecordPath, readCommit, type BuildRecord } from "./record.ts";
 
 const root = resolve(import.meta.dirname, "../..");
@@ -143,12 +142,6 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 
 /** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
 const resident: BuildOptions = { minifyWhitespace: true };
-const ofParts: BuildOptions = {
-  ...shared,
-  ...resident,
-  plugins: [embedPrograms, embedPage(/dashboard-page\/bundle\.ts$/, page)],
-};
-const partMetafiles: Metafile[] = [];
 
 const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
@@ -156,10 +149,12 @@ const metafiles = [
     chunkNames: "parts/[name]-[hash]",
     plugins: [commonChunk, lazyBuiltins, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
-  await bundle(["aetherd"], "packages/node", { ...resident, plugins: [requireBuiltins, packedParts(ofParts, partMetafiles)] }),
+  await bundle(["aetherd"], "packages/node", {
+    ...resident,
+    plugins: [requireBuiltins, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+  }),
   await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins] }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
-  ...partMetafiles,
   page.metafile!,
   consolePage.metafile!,
 ];

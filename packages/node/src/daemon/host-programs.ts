@@ -1,4 +1,4 @@
-/** The programs of `aetherd` that are no member. The build compresses them, so that a member does not hold their source. */
+/** The programs of `aetherd` that are no member. */
 
 /** `args` begins with `agent`, `bond-trial` or `bundle`. */
 export async function runHostProgram([program, ...args]: readonly string[]): Promise<void> {
