@@ -109,6 +109,11 @@ describe.skipIf(obstacle !== null)(`in a lab of hosts${obstacle === null ? "" : 
     expect(await hosts.get(instance.id)).toMatchObject({ state: "running", canStop: false });
   });
 
+  it("gives the unit the allocator's variables", async () => {
+    await open().ensure(specOf("n1"));
+    expect(await lab.on("alpha", "systemctl show -p Environment aetherd")).toContain("MALLOC_MMAP_THRESHOLD_=32768");
+  });
+
   it("keeps a user and a mounted data disk that were there before", async () => {
     onTestFinished(async () => void (await lab.on("alpha", "umount /var/lib/aether; rmdir /var/lib/aether; userdel aether")));
     await lab.on(

@@ -1,6 +1,5 @@
 /** `aetherd`: the daemon of a node. Everything it needs comes in one file or one environment variable. */
 import { becomeAgentProgram } from "./base/process/agent-program.ts";
-import { restartWithMallocVariables } from "./base/process/own-malloc.ts";
 import { leaveInitScriptDomain } from "./host/selinux-domain.ts";
 
 /** The oldest Node.js that runs this. packages/cli/bin/launch.js, which bin/aetherd.js uses to find a newer one, has the same number. */
@@ -11,8 +10,6 @@ if (major < oldest[0] || (major === oldest[0] && minor < oldest[1])) {
   await import(new URL("../bin/aetherd.js", import.meta.url).href);
   await new Promise(() => {});
 }
-
-if (["--config", "--join", "--birth"].includes(process.argv[2] ?? "")) restartWithMallocVariables();
 
 // An agent loads nothing of a member.
 const args = process.argv.slice(2);

@@ -1,4 +1,5 @@
 /** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/cluster/hosts.md has their files. */
+import { mallocDropIn } from "@aether/core/internal/kernel/malloc-variables";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
@@ -29,6 +30,16 @@ export const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${J
 /** Replaces a file atomically. Others cannot read it before it has its mode. */
 export const writeFile = (path: string, mode: string, text: string): string =>
   `(umask 077; printf %s ${quoted(text)} >${path}.new); chmod ${mode} ${path}.new; sync ${path}.new; mv ${path}.new ${path}\n`;
+
+/** Names the path of each {@link writeFile} once instead of five times. `writeFile` itself cannot: digests of user data cover its text. */
+export const shortenWrites = (script: string): string =>
+  script.replaceAll(
+    /\(umask 077; printf %s .*? >(\S+)\.new\); chmod \d+ \1\.new; sync \1\.new; mv \1\.new \1\n/gs,
+    (write, path: string) => {
+      const textEnd = write.lastIndexOf(" >");
+      return `file=${path}; ${write.slice(0, textEnd)}${write.slice(textEnd).replaceAll(path, "$file")}`;
+    },
+  );
 
 const runAgentFunction = embed(import.meta.url, "./scripts/run-agent.sh");
 
@@ -71,6 +82,9 @@ export const unpackScript = (sha256: string | null): string =>
 export const listenScript = `mkdir -p ${unitFile}.d
 if [ -e /proc/net/if_inet6 ]; then ${writeFile(`${unitFile}.d/listen.conf`, "0644", "[Service]\nEnvironment=AETHER_BIND=::\n")}fi
 `;
+
+/** Writes the unit's drop-ins. They are no part of the user data, whose digest identifies an installation. */
+export const dropInsScript = listenScript + writeFile(mallocDropIn.path, "0644", mallocDropIn.text);
 
 export const relabelScript = (record: Installation): string =>
   asOwner(record.id) + writeFile(claimFile, "0644", recordText(record));

@@ -13,3 +13,9 @@ export const mallocVariables: Readonly<Record<string, string>> = {
 export const mallocUnitLines = Object.entries(mallocVariables)
   .map(([name, value]) => `Environment=${name}=${value}`)
   .join("\n");
+
+/** For the unit on hosts and cloud machines, whose own text must stay that of earlier releases. */
+export const mallocDropIn = {
+  path: "/etc/systemd/system/aetherd.service.d/malloc.conf",
+  text: `[Service]\n${mallocUnitLines}\n`,
+};

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -7,6 +7,7 @@ import { make as redact } from "effect/Redacted";
 import { expect, it, onTestFinished } from "vitest";
 import { bookedLabels } from "@aether/cloud/internal/contract/derivation";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { shortenWrites, writeFile } from "@aether/cloud/internal/hosts/scripts";
 import { noPackages } from "@aether/core/internal/config/package-settings";
 import { clusterFolder } from "../../base/home/home.ts";
 import type { Journal, JournalNode } from "../../base/home/journal.ts";
@@ -32,8 +33,18 @@ it.each([false, true])("fits into one line of a terminal (members with agents: %
   const line = await buildLine(agents);
   expect(line.length).toBeLessThan(terminalBytesMax);
   expect(warnOfLength(line)).toBeNull();
+  expect(unpack(line)).toContain("Environment=MALLOC_MMAP_THRESHOLD_=");
   expect(unpack(line).includes("agent --member")).toBe(agents);
   expect(spawnSync("sh", ["-n"], { input: unpack(line) }).status).toBe(0);
+});
+
+it("a shortened write gives the file its text and its mode", () => {
+  const root = mkdtempSync(join(tmpdir(), "aether-line-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const path = join(root, "unit");
+  execFileSync("sh", ["-euc", shortenWrites(writeFile(path, "0640", "it's $file\n"))]);
+  expect(readFileSync(path, "utf8")).toBe("it's $file\n");
+  expect(statSync(path).mode & 0o777).toBe(0o640);
 });
 
 it("writes a start script that accepts the unpacked bundle, and says when there is none", async () => {

@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import { value as reveal } from "effect/Redacted";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
-import { claimScript, listenScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
+import { claimScript, dropInsScript, shortenWrites, unpackScript } from "@aether/cloud/internal/hosts/scripts";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { removeDownload } from "@aether/node/internal/cluster/enrollment/start-script";
 import { installPackagesScript } from "@aether/core/internal/config/package-script";
@@ -66,12 +66,12 @@ export function warnOfLength(line: string): string | null {
 }
 
 /**
- * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments, and
- * a download that would never run.
+ * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments,
+ * repeated paths, and a download that would never run.
  */
 export function buildInstallLine(record: Installation, spec: InstanceSpec, bundle: string | null, packages = noPackages): string {
   const asksForPackages = packages.standard || packages.further.length > 0;
-  const start = listenScript + reveal(spec.userData);
+  const start = dropInsScript + reveal(spec.userData);
   const script = [
     bundle === null ? "" : findBundle(bundle),
     removeComments(claimScript(record)),
@@ -81,7 +81,7 @@ export function buildInstallLine(record: Installation, spec: InstanceSpec, bundl
     removeComments(bundle === null ? start : removeDownload(start)),
     `echo "this machine waits to become ${spec.name} of ${spec.key.cluster}"`,
   ];
-  return oneLine(script.join("\n"));
+  return oneLine(shortenWrites(script.join("\n")));
 }
 
 const removeComments = (script: string): string => script.replaceAll(/^# .*\n/gm, "");

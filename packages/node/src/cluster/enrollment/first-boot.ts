@@ -5,6 +5,7 @@
 import { serverSetupFor } from "@aether/cloud/internal/hetzner/server-setup";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { wantedPackagesIn } from "@aether/core/internal/config/package-settings";
+import { mallocDropIn } from "@aether/core/internal/kernel/malloc-variables";
 import { withPackages } from "./package-unit.ts";
 import { withNeedrestartException, withNodeCheck, type CloudConfig } from "./user-data.ts";
 import { denyMetadataSetting, paths } from "./start-script.ts";
@@ -30,7 +31,8 @@ export function firstBootConfig(
   cloud: CloudCluster | undefined,
 ): CloudConfig {
   const guarded = role === "agent" && login !== noLogin ? inOrder(denyMetadata, node) : node;
-  const checked = withNodeCheck(hasAgent ? guarded : withNeedrestartException(guarded));
+  const tuned = role === "member" ? inOrder(guarded, tuneAllocator) : guarded;
+  const checked = withNodeCheck(hasAgent ? tuned : withNeedrestartException(tuned));
   if (cloud === undefined) return inOrder(login, checked);
   return inOrder(serverSetupFor(cloud.settings), login, withPackages(checked, wantedPackagesIn(cloud.configuration, role), role));
 }
@@ -38,6 +40,12 @@ export function firstBootConfig(
 /** The metadata service gives out the user data, which has the host key. The unit of a member's agent has this setting already. */
 const denyMetadata: CloudConfig = {
   write_files: [{ path: `${paths.unit}.d/metadata.conf`, permissions: "0644", content: `[Service]\n${denyMetadataSetting}\n` }],
+  runcmd: [],
+};
+
+/** An agent gets these variables when it starts its own bundle. */
+const tuneAllocator: CloudConfig = {
+  write_files: [{ path: mallocDropIn.path, permissions: "0644", content: mallocDropIn.text }],
   runcmd: [],
 };
 

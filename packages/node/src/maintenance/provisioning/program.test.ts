@@ -142,6 +142,12 @@ it.each([null, `https://example.com/${"x".repeat(1_880)}#sha256=${"0".repeat(64)
   },
 );
 
+it("a member's unit gets the allocator's variables", async () => {
+  const joins = await makeJoins(given);
+  const { userData } = joins.specOf({ node: "n4", attempt: 1, zone: "a", size: "s", hasLogin: true });
+  expect(reveal(userData)).toMatch(/aetherd\.service\.d[^}]*Environment=MALLOC_MMAP_THRESHOLD_=/);
+});
+
 it("machines without a login have the specs that 0.7.0 gave them", async () => {
   const joins = await makeJoins({ ...given, memberAgents: true, networkTools: "wireguard" });
   const who = { node: "n4", attempt: 1, zone: "a", size: "s", joinVersion: 2 } as const;
