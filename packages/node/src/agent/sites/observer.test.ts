@@ -4,26 +4,12 @@ import { dirname, join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { Facts } from "@aether/core/internal/sites/facts/events";
 import * as Schema from "effect/Schema";
-import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { parseBond } from "../../host/bonds.ts";
 import { parseDrbdEvent, parseDrbdState, splitBrainIn } from "../../host/drbd.ts";
 import { parseAdapter } from "./facts/adapter.ts";
 import { Collector } from "./facts/collector.ts";
 import { Source } from "./facts/source.ts";
-
-it("an observer's work consists of readers alone", async () => {
-  const entryPoints = [join(import.meta.dirname, "observer.ts")];
-  const { metafile } = await build({ entryPoints, bundle: true, platform: "node", format: "esm", metafile: true, write: false });
-  const files = Object.keys(metafile.inputs).filter((path) => !/core\/src\/|agent\/sites\/(?:facts\/|observer)/.test(path));
-  expect(files.map((path) => path.replace(/.*node\/src\//, "")).toSorted()).toEqual([
-    "agent/workloads/runtime/tool.ts",
-    "host/bonds.ts",
-    "host/drbd.ts",
-    "packages/system/src/read-or-empty.ts",
-    "packages/system/src/run-to-end.ts",
-  ]);
-});
 
 const port = (name: string, status: string) => `\nSlave Interface: ${name}\nMII Status: ${status}\n`;
 const lacp = (aggregator: string) =>

@@ -1,6 +1,6 @@
 /**
  * All the work of an agent that only observes. It is given no runtime, no driver and no executor, so no view and no question can make it
- * change its host. observer.test.ts holds what this file may import, and a process test every command and write against a list.
+ * change its host. observe.process.test.ts checks every command and write against a list.
  */
 import type { Work } from "../ports.ts";
 import { WithFacts, type FactsOptions } from "./facts/with-facts.ts";

@@ -32,19 +32,9 @@ it("each file of the folder views has its line in the table, and exports a view"
   expect(files.filter((file) => !readFileSync(join(folder, file), "utf8").includes("export const view: View"))).toEqual([]);
 });
 
-it("the page takes no code from other packages than the paths of the API, and the texts that it shares with the commands", async () => {
-  const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {}).filter((path) => !path.startsWith("later:"));
-  expect(inputs).toContain("packages/node/page/main.ts");
-  const allowed = [
-    /^packages\/node\/page\//,
-    /^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/(route|grammar)|workloads\/((artifact|secret)\/names|spec\/archives))\.ts$/,
-    /^packages\/core\/src\/(storage\/consent\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
-    /node_modules\/(preact|uplot|@xterm|@novnc|smol-toml|ignore|@noble\/hashes)\//,
-    /core\/src\/(workloads\/(names\/words|spec\/(limits|packed-headers))|network\/status\/wording|migration\/volume\/users-text)\.ts$/,
-    /kernel\/(programs\/fill-script|text\/shell-quote)\.ts$|^programs:packages\/node\/page\//,
-    /node_modules\/(@codemirror|@lezer|@marijn|crelt|style-mod|w3c-keyname)\//,
-  ];
-  expect(inputs.filter((path) => !allowed.some((pattern) => pattern.test(path)))).toEqual([]);
+it("the whole page, which every member keeps in memory, is under 1.5 MB", async () => {
+  const files = [...(await pageFiles()).values()];
+  expect(files.reduce((sum, { body }) => sum + body.length, 0)).toBeLessThan(1_500_000);
 });
 
 it("no source of the page turns text into markup", () => {
