@@ -27,8 +27,10 @@ const atMost = (name: string, most: number, what: string, measured: number): Gua
   holds: measured > 0 && measured <= most,
 });
 
-/** `cluster` has just been formed from `program`, and `inspector` looks into its first member. */
-export async function guardNewMember(cluster: AetherCluster, inspector: Inspector, program: string): Promise<Guard[]> {
+/** `cluster` has just been formed from `program`. The leader is measured: it also runs the controllers, and so has the largest heap. */
+export async function guardNewLeader(cluster: AetherCluster, inspectors: readonly Inspector[], program: string): Promise<Guard[]> {
+  const leader = await cluster.leader();
+  const inspector = inspectors[leader]!;
   // V8 leaves the least room between two collections in a process that has been idle.
   for (let turn = 0; turn < 3; turn++) await inspector.heapBytes().then(() => pause(4_000));
   const bytes = (await inspector.heapBytes()) + statSync(program).size;
@@ -36,11 +38,11 @@ export async function guardNewMember(cluster: AetherCluster, inspector: Inspecto
     new PerformanceObserver((list) => {
       fullCollections += list.getEntries().filter(({ detail }) => detail.kind === perf_hooks.constants.NODE_PERFORMANCE_GC_MAJOR).length;
     }).observe({ type: "gc" }); var perf_hooks = process.getBuiltinModule("perf_hooks");`);
-  await sendParts(cluster);
+  await sendParts(cluster, leader);
   // One more collection, which an observer that works must count.
   await inspector.heapBytes().then(() => pause(200));
   return [
-    atMost("code", 38, "MiB of heap and source in a new member", bytes / MiB),
+    atMost("code", 46, "MiB of heap and source in a new leader", bytes / MiB),
     atMost(
       "buffers",
       8,
@@ -50,9 +52,9 @@ export async function guardNewMember(cluster: AetherCluster, inspector: Inspecto
   ];
 }
 
-async function sendParts({ harness }: AetherCluster): Promise<void> {
+async function sendParts({ harness }: AetherCluster, place: number): Promise<void> {
   const tls = clientTls(await harness.material("operator", "bench"), { clusterId: harness.clusterId });
-  const client = openHttpClient({ endpoints: [harness.node("n1").address], tls });
+  const client = openHttpClient({ endpoints: [harness.nodes[place]!.address], tls });
   const path = apiPaths.artifacts.append(`sha256:${"0".repeat(64)}`);
   const body = Buffer.alloc(partBytes);
   try {

@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { untilCaughtUp } from "./catching-up.ts";
 import { fill } from "./fill.ts";
-import { guardLocalCluster, guardNewMember } from "./footprint.ts";
+import { guardLocalCluster, guardNewLeader } from "./footprint.ts";
 import { inspect, type Inspector } from "./inspector.ts";
 import type { BenchCluster } from "./load.ts";
 import { costsOf } from "./process-costs.ts";
@@ -47,7 +47,7 @@ export async function measureGuards(stage: Stage): Promise<GuardsData> {
   const inspectors: Inspector[] = [];
   try {
     for (const port of ports) inspectors.push(await inspect(port, basename(program)));
-    footprint.push(...(await guardNewMember(cluster, inspectors[0]!, program)));
+    footprint.push(...(await guardNewLeader(cluster, inspectors, program)));
     await fill({ name: "aether", cluster }, { events: smallKeys, keys: smallKeys });
     const watched = { stage, cluster, inspectors };
     const guards = [
