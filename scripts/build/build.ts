@@ -14,7 +14,6 @@ import { embedPrograms } from "../../packages/node/src/base/build/embed-programs
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
-import { lazyBuiltins } from "./lazy-builtins.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
@@ -147,7 +146,7 @@ const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
     splitting: true,
     chunkNames: "parts/[name]-[hash]",
-    plugins: [commonChunk, lazyBuiltins, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
+    plugins: [commonChunk, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,

@@ -82,15 +82,6 @@ describe("the command as npm installs it", () => {
     expect(parts.reduce((bytes, url) => bytes + statSync(new URL(url)).size, 0)).toBeLessThan(330_000);
   });
 
-  it("loads Node's own modules only when it uses them", () => {
-    const hook = 'process.on("exit", () => console.log(process.moduleLoadList.join()))';
-    const args = ["--import", `data:text/javascript,${hook}`, bin, "workload", "list"];
-    const { stdout } = spawnSync(process.execPath, args, { env, encoding: "utf8" });
-    expect(stdout).toContain("NativeModule tty");
-    // Without a cluster the list needs none of these.
-    expect(stdout.match(/NativeModule (?:https|tls|worker_threads|child_process)\b/g)).toBeNull();
-  });
-
   it("hands over also when an old node starts the bundle itself", () => {
     const run = spawnSync(process.execPath, [...old, join(import.meta.dirname, "aether.ts"), "clster"], {
       env,
