@@ -28,7 +28,11 @@ const atMost = (name: string, most: number, what: string, measured: number): Gua
 });
 
 /** `cluster` has just been formed from `program`. The leader is measured: it also runs the controllers, and so has the largest heap. */
-export async function guardNewLeader(cluster: AetherCluster, inspectors: readonly Inspector[], program: string): Promise<Guard[]> {
+export async function guardNewLeader(
+  cluster: AetherCluster,
+  inspectors: readonly Inspector[],
+  program: string,
+): Promise<Guard[]> {
   const leader = await cluster.leader();
   const inspector = inspectors[leader]!;
   // V8 leaves the least room between two collections in a process that has been idle.

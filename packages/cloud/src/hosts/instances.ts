@@ -87,7 +87,11 @@ export class HostInstances {
       await logins.run(host, op, claimScript(record));
       if (bundle !== undefined)
         await logins.run(host, op, asOwner(record.id) + unpackScript(bundle.sha256), createReadStream(bundle.path));
-      await logins.run(host, op, `${asOwner(record.id)}${dropInsScript}${reveal(spec.userData)}\nsystemctl start aetherd.service`);
+      await logins.run(
+        host,
+        op,
+        `${asOwner(record.id)}${dropInsScript}${reveal(spec.userData)}\nsystemctl start aetherd.service`,
+      );
     }
     return { instance: await this.describe(record), created };
   }
