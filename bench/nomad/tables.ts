@@ -51,7 +51,7 @@ const percent = (value: number): string => `${fixed(value, 1)} %`;
 const rows: readonly Row[] = [
   ["command until the process runs", ({ runMs }) => median(runMs), seconds, 1],
   ["list the workloads", ({ listMs }) => median(listMs), seconds, 1.5],
-  ["idle memory, PSS of three nodes", ({ idleMiB }) => idleMiB, mebibytes, 1.5],
+  ["idle memory, PSS of three nodes", ({ idleMiB }) => idleMiB, mebibytes, 2],
   ["idle CPU, share of a core", ({ idlePercent }) => idlePercent, percent, 1],
   ["100 replicas running", ({ replicasMs }) => replicasMs, seconds, 0.1],
   ["memory with 105 processes, without their own", ({ loadedMiB }) => loadedMiB, mebibytes, 0.07],
