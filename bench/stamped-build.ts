@@ -76,7 +76,7 @@ const places: readonly (readonly [find: RegExp, replace: string])[] = [
       `(r.apply.length > 0 && ${mark("applied", "r.apply.at(-1).index")})`,
     ].join(", "),
   ],
-  [/socket\.send\(bytes\d*, resumeIfDrained\)/, `(${mark("answering")}, $&, ${mark("answered")})`],
+  [/socket\d*\.send\(bytes\d*, resumeIfDrained\)/, `(${mark("answering")}, $&, ${mark("answered")})`],
 ];
 
 /** Writes the copy below bench/.work and gives its path. */
