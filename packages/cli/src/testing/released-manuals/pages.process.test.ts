@@ -10,7 +10,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { canRunGuestbook } from "../../journey/testing/guestbook.ts";
 import { Bindings, readPage } from "../page.ts";
 import { PageShell } from "../page-shell.ts";
-import { releaseFixtures } from "../release-fixtures.ts";
+import { firstFixture, releaseFixtures } from "../release-fixtures.ts";
 import { unpackManual } from "./manual.ts";
 
 /** Every other page in a release's archive is typed. */
@@ -35,6 +35,8 @@ describe("the manual of", () => {
     for (const file of globSync("docs/**/*.md", { cwd: folder }).toSorted()) {
       const name = basename(file, ".md");
       if (Object.values(untyped).flat().includes(name)) continue;
+      // Without a quorum, `cluster status` ended with 0 in 0.1.0, and with 5 in every later release. 0.2.0's page differs only in that.
+      if (release === firstFixture && name === "quorum-lost") continue;
       const page = readFileSync(join(folder, file), "utf8");
       // The same commands are typed once, unless they use example files, which may differ between releases.
       const script = JSON.stringify(readPage(page).map(({ text, exitCode }) => ({ text, exitCode })));
