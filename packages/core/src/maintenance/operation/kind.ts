@@ -81,6 +81,8 @@ export interface Step<Spec = unknown, Params = unknown> {
    * runs to its end. During `down` the node counts as missing, and a member holds the disruption budget.
    */
   readonly effect: "none" | "drain" | "change" | "down";
+  /** For a step that prepares: whether other work comes first. The target then goes back to pending, where `begin` waits without a deadline. */
+  yields?(context: StepContext<Spec, Params>): boolean;
   /** False leaves the step out for this target. */
   applies?(context: StepContext<Spec, Params>): boolean;
   /** How long the step may take. If it still waits after that, it has failed. */

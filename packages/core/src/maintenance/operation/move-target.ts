@@ -86,6 +86,7 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
   // A target with a `why` has failed, and is on its way back.
   const path = target.why === "" ? kind.steps : (kind.wayBack ?? []);
   const at = path.findIndex(({ name }) => name === target.step);
+  if (target.state === "preparing" && path[at]?.yields?.(context) === true) return interruptTarget(pass, target);
   // One that has just turned back still names the step in which it failed.
   if (at < 0 && target.why !== "" && !path.some((step) => applies(step, context)))
     return endTarget(pass, target, "needs-operator", target.why);

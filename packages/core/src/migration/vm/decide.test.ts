@@ -19,6 +19,9 @@ import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { MigrationBench } from "./testing/migration-bench.ts";
+import { backupBegun, backupEnded } from "./testing/running-backup.ts";
+import { findLot } from "./choose.ts";
+import { memberOf } from "../../testing/rules-bench.ts";
 
 /** a2 has everything, and has not said so yet. */
 function handedOver(template = {}) {
@@ -67,6 +70,20 @@ it("the second machine that leaves a node waits for a busy target beyond the auc
   expect(bench.world.get(migrations, id)).toBeUndefined();
   bench.settle();
   expect(bench.guests).toEqual(["a3 running", "a3 running", "a3 running"]);
+});
+
+it("a migration that waits for its auction outlasts a long backup", () => {
+  const bench = new MigrationBench({ volumes: [localVolume] });
+  const id = bench.migrate("a2");
+  for (let pass = 0; pass < 3; pass++) bench.try({ type: "AdvanceOperation", id }, memberOf("n1"));
+  expect(findLot(bench.world, id)).toBeDefined();
+  bench.apply(backupBegun);
+  bench.now += 3_600_000;
+  bench.settle();
+  expect(bench.guests).toEqual(["a1 running"]);
+  bench.apply(backupEnded);
+  bench.settle();
+  expect(bench.guests).toEqual(["a2 running"]);
 });
 
 it("a cancellation wins over a later receipt, also before any controller has run", () => {

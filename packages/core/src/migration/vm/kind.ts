@@ -54,6 +54,7 @@ const choose: Step<MigrationSpec> = {
   name: "choose",
   effect: "none",
   deadlineMs: minutes(2),
+  yields: ({ world, spec }) => busyVolume(world, spec) !== null,
   begin({ world, spec, target, now }) {
     const fault = sourceFault(world, spec) ?? windowFault(world, target.operation, now);
     const wait = whyNoTurn(world, spec.from, "begun", target.operation) ?? busyVolume(world, spec);
@@ -62,7 +63,7 @@ const choose: Step<MigrationSpec> = {
   },
   observe({ world, spec }) {
     const fault = sourceFault(world, spec);
-    return fault === null ? waiting(busyVolume(world, spec) ?? "the nodes are asked for bids") : failed(fault);
+    return fault === null ? waiting("the nodes are asked for bids") : failed(fault);
   },
 };
 

@@ -30,6 +30,7 @@ import { MigrationBench, nodeNames } from "../vm/testing/migration-bench.ts";
 import { holderOfThing, operations } from "../../maintenance/operation/state.ts";
 import { findMoveLot } from "./choose.ts";
 import { volumeMigrationRoutes } from "./routes.ts";
+import { backupBegun, backupEnded } from "../vm/testing/running-backup.ts";
 
 const id = "0000aaaa";
 const volume = "db.0.data";
@@ -428,4 +429,17 @@ it.each([
   );
   expect(bench.request({ to: "a2", cold: true }, { "program:restic": "restic is not installed" }, lacking)).toBe("");
   expect(bench.move?.target.node).toBe(target);
+});
+
+it("a migration that waits for its auction outlasts a long backup", () => {
+  const bench = new Bench();
+  bench.try({ type: "MigrateVolume", id, volume, to: "a2", cold: true });
+  bench.step();
+  expect(findMoveLot(bench.world, id)).toBeDefined();
+  bench.apply(backupBegun);
+  bench.now += 3_600_000;
+  bench.step();
+  bench.apply(backupEnded);
+  bench.step();
+  expect(findMoveLot(bench.world, id)).toBeDefined();
 });

@@ -63,6 +63,7 @@ const choose: Step<MoveSpec> = {
   name: "choose",
   effect: "none",
   deadlineMs: minutes(10),
+  yields: ({ world, spec }) => whyWait(world, spec) !== null,
   begin({ world, spec, target, now }) {
     const fault = planFault(world, spec) ?? windowFault(world, target.operation, now);
     const wait = whyWait(world, spec);
@@ -71,7 +72,7 @@ const choose: Step<MoveSpec> = {
   },
   observe({ world, spec }) {
     const fault = planFault(world, spec);
-    return fault === null ? waiting(whyWait(world, spec) ?? "the nodes are asked for bids") : failed(fault);
+    return fault === null ? waiting("the nodes are asked for bids") : failed(fault);
   },
 };
 
