@@ -20,6 +20,8 @@ import { describe, expect, it } from "vitest";
 import { Site } from "../delivery/deployments/testing/site.ts";
 import { memory } from "../workloads/scheduler/testing/market.ts";
 import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
+import { locateGroup } from "@aether/core/internal/storage/claim/application-volumes";
+import { SuccessorChosen } from "@aether/core/internal/workloads/successor/events";
 
 const id = "shop._app.uploads";
 const backup = '[volumes.backup]\nrepository = "/backups"\npassword = "${secrets:restic}"\n';
@@ -241,6 +243,51 @@ describe("a volume that is added to running singletons", () => {
     await site.run("rival", { replicas: 18 }, memory(1));
     await endLoads(site, null);
     expect([...site.where("web"), ...site.where("worker")]).toEqual([`${node} running`, `${node} running`]);
+  });
+
+  it("is made on another node if the chosen one stops bidding after they have stopped", async () => {
+    const site = await beginUpdate();
+    const [chosen = ""] = listChosenNodes(site);
+    const other = chosen === "a1" ? "a2" : "a1";
+    site.box(chosen).bidMs = Infinity;
+    await endLoads(site, null);
+    expect(site.where("web")).toEqual([`${other} running`]);
+    expect(site.where("worker")).toEqual([`${other} running`]);
+  });
+
+  it("is not tied to the node of successors of an earlier revision", async () => {
+    const site = await beginUpdate();
+    const locate = () => locateGroup(site.world, site.show("web").spec);
+    expect(locate()).toEqual({ node: listChosenNodes(site)[0] });
+    for (const { id: instance, row } of Array.from(site.world.all(successors))) {
+      const { chosen: _chosen, report: _report, ...choice } = row;
+      site.apply([SuccessorChosen.of(instance, { ...choice, revision: row.revision - 1 })]);
+    }
+    expect(locate()).not.toHaveProperty("node");
+  });
+
+  it("leaves a node that cannot load it under a tight quota, also if the update lowers disk and raises memory", async () => {
+    const site = new Shop();
+    site.must("SetTenant", "acme", { tenant: { quota: { memoryBytes: 3 * GiB }, vlan: null } });
+    await site.deploy(singleton("web", 'disk = "5GiB"'), undefined, { tenant: "acme" });
+    const larger = singleton("web", `disk = "1GiB"\n${mount}`).replace("2GiB", "3GiB");
+    await site.deploy(volume() + larger, undefined, { tenant: "acme" });
+    const other = listChosenNodes(site).includes("a1") ? "a2" : "a1";
+    await endLoads(site, "no space left on device");
+    expect(listChosenNodes(site)).toEqual([other]);
+  });
+
+  it("gets no replica on a node that is too small for the size that an update is about to give it", async () => {
+    const site = await deployed(volume() + singleton("web", mount));
+    const other = site.box(site.volume().node === "a1" ? "a2" : "a1");
+    other.offer = { ...other.offer, diskBytes: { total: 30 * GiB, outside: 0 } };
+    await site.deploy(volume('replicate_every = "1m"').replace("1GiB", "60GiB") + singleton("web", mount));
+    await site.pass(60_000);
+    expect(site.world.get(volumes, id)?.row).toMatchObject({
+      sizeBytes: GiB,
+      replica: null,
+      fault: expect.stringContaining("has room for a replica"),
+    });
   });
 
   it("takes all successors to another node if the first cannot load the update", async () => {

@@ -40,7 +40,7 @@ import { isStateful } from "../plan/careful-update.ts";
 import { findCandidate, ineligibility } from "../../workloads/placement/eligibility.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
 import { charged, reservationIn } from "../../workloads/capacity/ledger.ts";
-import { findKeptNode, fitsInto, isLackOfRoom, lowestScore } from "./own-room.ts";
+import { findKeptNode, fitsInto, isLackOfRoom, lowestScore, withKeptDisk } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "../plan/pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
@@ -48,7 +48,7 @@ import { findSuccessor } from "../plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { listGrowingVolumes, withoutFormerDrivers, type Claimant } from "../../storage/claim/volume-claims.ts";
 import { roomOfGroup } from "../../storage/claim/volume-group.ts";
-import { hasSeveralUsers, isGrowing, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/volume-growth.ts";
+import { isGrowing, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/volume-growth.ts";
 import { findGroupBar, withGroupDetail } from "./group-auction.ts";
 import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
 import { narrowToBackupNodes } from "./backup-field.ts";
@@ -234,12 +234,13 @@ export class WorkloadAuction {
    * A successor keeps its share of a quota that was lowered after its choice, because the instance stops for it. If its node cannot load the
    * inputs, the next choice takes over that share.
    */
-  #hasShareOfQuota({ seeks, slot, held }: PendingInstance, demand: Reservation): boolean {
+  #hasShareOfQuota(pending: PendingInstance, demand: Reservation): boolean {
+    const { seeks, slot, held } = pending;
     const { world } = this.#batch;
     const successor = seeks === "successor" ? world.get(successors, successorId(this.#workload.id, slot)) : held;
     if (successor === undefined) return false;
     const { reservation, growingVolumes = [] } = successor.row;
-    const share = plus(reservation, sumGrowth(world, growingVolumes, "tenant"));
+    const share = plus(withKeptDisk(reservation, pending, growingVolumes), sumGrowth(world, growingVolumes, "tenant"));
     return fitsInto(share, demand);
   }
 
@@ -257,7 +258,14 @@ export class WorkloadAuction {
 
     const preferredNode = this.#findPreferredNode(pending);
     if (preferredNode !== undefined) {
-      const bidding = this.#scoreField(this.#fieldOfNode(preferredNode, pending), pending, demand, keptNode);
+      // A successor's node was chosen for the whole group, whose other members hold their own room and ports there.
+      const contender = pending.held === undefined ? pending : withoutGroup(pending);
+      const bidding = this.#scoreField(
+        this.#fieldOfNode(preferredNode, pending),
+        contender,
+        this.#roomToFind(contender),
+        keptNode,
+      );
       if (bidding.bids.length > 0) return bidding;
       // A node that was late or not asked may bid in the next batch.
       if ((isPatient && bidding.others.some(isUnheard)) || this.#waitsForTrial(bidding.field)) return bidding;
@@ -380,11 +388,7 @@ export class WorkloadAuction {
     const { world } = this.#batch;
     const growing = listGrowingVolumes(world, this.#claimantOf(pending));
     if (growing.length === 0) return this.#reservation;
-    // Another user may enlarge a volume while this instance's old placement runs on, so that placement's disk is not free for the growth.
-    const keepsOldDisk = pending.seeks === "successor" && growing.some(hasSeveralUsers);
-    const oldDiskBytes = keepsOldDisk ? (pending.replaces?.row.reservation.diskBytes ?? 0) : 0;
-    const diskBytes = Math.max(oldDiskBytes, this.#reservation.diskBytes);
-    return plus({ ...this.#reservation, diskBytes }, sumGrowth(world, growing, account));
+    return plus(withKeptDisk(this.#reservation, pending, growing), sumGrowth(world, growing, account));
   }
 
   /** The first instance of a group needs a node on which the others fit too. Their room is reserved when they are placed. */
@@ -435,6 +439,8 @@ export class WorkloadAuction {
     };
   }
 }
+
+const withoutGroup = ({ group: _group, ...alone }: PendingInstance): PendingInstance => alone;
 
 const recordOfLoad = ({ busy }: Field) => busy && { formula: loadFormula, busy };
 

@@ -9,6 +9,8 @@ import { placements } from "../../workloads/placement/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibility } from "../../workloads/placement/eligibility.ts";
 import { ownRoomOf, type PendingInstance } from "../plan/pending-instance.ts";
+import { hasSeveralUsers } from "../../workloads/capacity/volume-growth.ts";
+import type { WantedVolume } from "../../workloads/successor/events.ts";
 
 /** The score of a node that has no room beyond the instance's own. */
 export const lowestScore = 1;
@@ -42,3 +44,10 @@ export const fitsInto = (held: Reservation, asked: Reservation): boolean =>
   asked.diskBytes <= held.diskBytes &&
   asked.units <= held.units &&
   Object.values(asked.pooled ?? {}).every((bytes) => bytes <= 0);
+
+/** Another user may enlarge a volume while this instance's old placement runs on, so that placement's disk is not free for the growth. */
+export function withKeptDisk(reservation: Reservation, pending: PendingInstance, growing: readonly WantedVolume[]): Reservation {
+  if (pending.seeks !== "successor" || !growing.some(hasSeveralUsers)) return reservation;
+  const oldDiskBytes = pending.replaces?.row.reservation.diskBytes ?? 0;
+  return { ...reservation, diskBytes: Math.max(oldDiskBytes, reservation.diskBytes) };
+}

@@ -69,7 +69,8 @@ const straysMax = 100;
 /**
  * What the instance's auction needs, or what it waits for. Null: a node in contact is stopping its previous placement, and its receipt will
  * follow. An exclusive instance (a singleton, a daemon's, one that stays or has volumes) gets no placement while it has one that has not
- * ended. `leaving` is the placement for which a successor is sought, and which `instance` shows as stopped.
+ * ended. `leaving` is the placement for which a successor is sought, and which `instance` shows as stopped. `successor` holds room for
+ * an instance that has stopped.
  */
 export function findPendingInstance(
   world: World,
@@ -77,6 +78,7 @@ export function findPendingInstance(
   instance: Instance,
   now: number,
   leaving?: Placement,
+  successor?: Successor,
 ): PendingInstance | Obstacle | null {
   const { slot, placements, active } = instance;
   const name = `${id}.${slot}`;
@@ -110,12 +112,7 @@ export function findPendingInstance(
 
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
   const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
-  const dataNode = data.find(({ row }) => !isShared(row.driver) && row.node !== unbound)?.row.node;
-  const { node: groupNode, group } = dataNode === undefined ? locateGroup(world, spec) : {};
-  const node =
-    spec.type === "daemon"
-      ? slot
-      : (dataNode ?? groupNode ?? findHomeNode(world, spec, placements) ?? findTrialNode(world, spec, placements));
+  const { node, group } = locateInstance(world, spec, instance, data, successor);
   const needs = group === undefined ? [] : [...needsOfGroup(world, group)];
   for (const entry of spec.template.volumes) {
     const volume = world.get(volumes, volumeIdOf(id, slot, entry));
@@ -147,6 +144,23 @@ export function findPendingInstance(
     seeks: leaving === undefined ? "placement" : "successor",
     ...(group && { group }),
   };
+}
+
+/** The only node that can take the instance, if there is one, and its group if the instance chooses the node for that. */
+function locateInstance(
+  world: World,
+  spec: WorkloadSpec,
+  { slot, placements }: Instance,
+  data: readonly Volume[],
+  successor: Successor | undefined,
+) {
+  const dataNode = data.find(({ row }) => !isShared(row.driver) && row.node !== unbound)?.row.node;
+  const ownNode =
+    spec.type === "daemon" ? slot : (findHomeNode(world, spec, placements) ?? findTrialNode(world, spec, placements));
+  const heldNode = ownNode === undefined ? successor?.row.node : undefined;
+  const { node: groupNode, group } = dataNode === undefined ? locateGroup(world, spec, heldNode) : {};
+  const node = spec.type === "daemon" ? slot : (dataNode ?? groupNode ?? ownNode);
+  return { node, group };
 }
 
 /** When its instance has stopped, a DRBD volume whose primary cannot run it is handed over to a current copy on a node that can. */

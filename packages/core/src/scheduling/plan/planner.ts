@@ -171,13 +171,13 @@ export class Planner {
    */
   #seekNode(instance: Instance): void {
     if (instance.finished !== undefined) return;
+    // An instance that has stopped for its successor keeps the room there, also while it cannot be auctioned yet.
+    const held = instance.active.length === 0 ? this.#keepSuccessor(instance) : undefined;
     const kept = this.keptReleases.get(instance.slot);
     const found =
       kept === undefined || this.#accessRefusal(kept.row.spec.template) !== null
-        ? findPendingInstance(this.#world, this.#workload, instance, this.#now)
+        ? findPendingInstance(this.#world, this.#workload, instance, this.#now, undefined, held)
         : findPendingOfRelease(this.#world, kept, instance, this.#now);
-    // An instance that has stopped for its successor keeps the room there, also while it cannot be auctioned yet.
-    const held = instance.active.length === 0 ? this.#keepSuccessor(instance) : undefined;
     const isStillStopping = found === null || (held !== undefined && isReplacedStillStopping(this.#world, instance, held));
     if (isStillStopping) return;
     if ("slot" in found) this.vacancies.push({ ...found, ...(held && { held }) });

@@ -31,16 +31,24 @@ import {
 
 type Entry = Template["volumes"][number];
 
-/** Where the instance's group is, or the group itself if this instance is the first, and so chooses the node for all. */
-export function locateGroup(world: World, spec: WorkloadSpec): { readonly node?: string; readonly group?: Group } {
+/**
+ * Where the instance's group is, or the group itself if this instance is the first, and so chooses the node for all. `heldNode` holds room
+ * for an instance that has stopped. That node wins if it bids. While it has no data, it must not keep the instance from all other nodes.
+ */
+export function locateGroup(
+  world: World,
+  spec: WorkloadSpec,
+  heldNode?: string,
+): { readonly node?: string; readonly group?: Group } {
   const ids = applicationVolumeIds(spec.template);
   const application = ids.length === 0 ? undefined : applicationOfSpec(world, spec);
   if (application === undefined) return {};
   const group = findGroup(world, application, ids);
   if (group.members.length === 0) return {};
   const [placed] = volumesOfGroup(world, group);
-  const node = placed?.row.node ?? findChosenNode(world, group);
-  return node === undefined ? { group } : { node };
+  if (placed !== undefined) return { node: placed.row.node };
+  const node = findChosenNode(world, group);
+  return node === undefined || node === heldNode ? { group } : { node };
 }
 
 /** The node on which a successor holds a new volume of the group. */

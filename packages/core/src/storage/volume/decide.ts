@@ -203,9 +203,9 @@ const stopUsers = (world: World, id: string, mustStop: (user: PlacementRow) => b
 /** Prefers another failure domain than the primary's, then another rack, then the best score. */
 function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: Readonly<Record<string, unknown>>): Decision {
   const { constraints } = spec;
-  const { node: primary, sizeBytes, tenant } = volume.row;
+  const { node: primary, tenant } = volume.row;
   // An update that is about to enlarge the volume has passed the quota already, with one copy.
-  const demand = { ...noReservation, diskBytes: Math.max(sizeBytes, findHeldSize(world, volume.id)) };
+  const demand = { ...noReservation, diskBytes: findNextSize(world, volume) };
   if (tenant !== null) {
     const { reserved, instances } = sumAccount(world, "tenant", tenant);
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
@@ -216,7 +216,9 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   // The replicas of a machine's disks go to one node, which must have room for all that are still to come.
   const disks = diskSetOf(world, volume);
   const nodeOfSet = replicaNodeOf(disks);
-  const room = disks.filter(({ row }) => row.replica === null).reduce((sum, disk) => plus(sum, replicaRoom(disk)), noReservation);
+  const room = disks
+    .filter(({ row }) => row.replica === null)
+    .reduce((sum, disk) => plus(sum, replicaRoom(world, disk)), noReservation);
   const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   let withoutBackups = "";
@@ -257,8 +259,14 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
 }
 
 /** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
-const replicaRoom = ({ row }: Volume) =>
-  plus(plus(noReservation, roomFor(row, row.sizeBytes)), row.driver === "lvm" ? { diskBytes: row.sizeBytes } : {});
+function replicaRoom(world: World, volume: Volume) {
+  const sizeBytes = findNextSize(world, volume);
+  const room = plus(noReservation, roomFor(volume.row, sizeBytes));
+  return volume.row.driver === "lvm" ? plus(room, { diskBytes: sizeBytes }) : room;
+}
+
+/** The volume's size after the update that is under way, if that enlarges it. */
+const findNextSize = (world: World, { id, row }: Volume): number => Math.max(row.sizeBytes, findHeldSize(world, id));
 
 /** Why there is no replica, or no fresh copy. The same fault is logged once. */
 const recordFault = ({ id, row }: Volume, fault: string): Decision =>

@@ -25,8 +25,9 @@ const periodOf = (now: number): number => Math.floor(now / retryMs);
 const unheardMs = 150;
 const unheardMsMax = 500;
 
+/** Another user of a volume can change the node and the needs. Bids count only if the announcement has named the present ones. */
 const isSameRequest = (a: PendingInstance, b: PendingInstance | undefined): boolean =>
-  a.slot === b?.slot && a.serial === b.serial && a.seeks === b.seeks;
+  a.slot === b?.slot && a.serial === b.serial && a.seeks === b.seeks && a.node === b.node && a.needs.join() === b.needs.join();
 
 const samePendingInstances = (a: readonly PendingInstance[], b: readonly PendingInstance[]): boolean =>
   a.length === b.length && a.every((pending, at) => isSameRequest(pending, b[at]));
