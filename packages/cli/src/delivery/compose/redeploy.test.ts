@@ -106,6 +106,14 @@ describe("a bind without :ro", () => {
     expect(told).toContain("two releases cannot run side by side");
   });
 
+  it("is refused there if the copy would leave behind a volume that is named after the folder", async () => {
+    const keys =
+      "volumes: [./html:/www], expose: [80], x-aether: { routes: [{ host: a.test }], deployment: { strategy: canary } }";
+    await expect(deployWeb(keys, { volumes: { "bind-html": 2 ** 20 } }, site)).rejects.toThrow(
+      "two releases cannot run side by side",
+    );
+  });
+
   it("gets another name than the service's named volume", async () => {
     const { web } = await deployWeb("volumes: [./html:/conf, conf:/etc/app]", {}, site);
     expect(web.volumes?.map(({ name }) => name)).toEqual(["bind-html", "conf"]);

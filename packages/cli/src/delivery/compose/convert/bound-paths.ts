@@ -158,7 +158,9 @@ function describeVolume(conversion: Conversion, destination: Destination, root: 
   const withheld = isFilled ? whyNotUploaded(conversion, root) : undefined;
   const isUploadable = isFilled && withheld === undefined && (isFile || conversion.computer.listFiles(root).length > 0);
   const stored = binds.find((bind) => bind.source === root && hasStoredVolume(destination, bind));
-  if (isUploadable && !maySeed(destination) && stored === undefined) return [];
+  // A copy must not take the place of a volume that exists, under either of its possible names.
+  const exists = stored !== undefined || destination.volumes.some(({ name }) => name === nameBySource(conversion, root));
+  if (isUploadable && !maySeed(destination) && !exists) return [];
   const writers = binds.filter(({ source, isReadOnly }) => source === root && !isReadOnly);
   // A shared volume keeps its name when the services change their order.
   const writer = stored ?? writers.find((bind) => mountsVolumeOfItsPath(destination, bind)) ?? writers[0];
