@@ -86,6 +86,32 @@ describe("the grammar", () => {
   });
 });
 
+describe("backups and snapshots", () => {
+  const following = ["detach", "timeout"];
+  const flagsOf = (line: string) => shown.find(({ path }) => path.join(" ") === line)?.flags.map(({ name }) => name);
+
+  function expectVerbs(group: string, flagsByVerb: Readonly<Record<string, readonly string[]>>): void {
+    expect(nextWords(group.split(" "), commands, groups)).toEqual(Object.keys(flagsByVerb));
+    for (const [verb, flags] of Object.entries(flagsByVerb))
+      expect(flagsOf(`${group} ${verb}`), verb).toEqual(expect.arrayContaining([...flags]));
+  }
+
+  it.each(["volume", "workload", "app"])("%s has the common verbs and flags of backups", (noun) => {
+    expectVerbs(`${noun} backup`, {
+      create: following,
+      list: ["refresh", "timeout"],
+      show: ["backup", "at", "timeout"],
+      verify: following,
+    });
+    expect(flagsOf(`${noun} restore`)).toEqual(expect.arrayContaining(["backup", "at", "undo", "yes", ...following]));
+  });
+
+  it.each(["volume", "workload"])("%s has the common verbs and flags of snapshots", (noun) => {
+    expectVerbs(`${noun} snapshot`, { create: ["name", ...following], list: [], remove: ["yes", ...following] });
+    expect(flagsOf(`${noun} restore`)).toContain("snapshot");
+  });
+});
+
 describe("an old spelling", () => {
   async function aether(line: string): Promise<string> {
     let printed = "";
@@ -108,6 +134,7 @@ describe("an old spelling", () => {
     ["settings get", "setting show"],
     ["alerts", "alert"],
     ["tls", "ingress tls"],
+    ["volume verify", "volume backup verify"],
     ["deploy rollback", "app cancel"],
     ["history", "cluster history"],
     ["chassis vlan", "machine chassis vlan"],

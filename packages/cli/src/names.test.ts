@@ -15,7 +15,7 @@ const exceptions: Readonly<Record<string, RegExp>> = {
   "a backup holds ids, also of things that the cluster no longer has": /^backup \w+ --only$/,
   "the system of a host": /^(?:rollout \w+ deployment|cluster signature \w+ what)$/,
   "a standalone volume, whose name is its id": /^volume create --snapshot$/,
-  "a snapshot or a backup": /^(?:workload (?:snapshot remove|revert) snapshot|volume (?:restore|backup show) --backup)$/,
+  "a snapshot or a backup": /^(?:\w+ (?:snapshot remove|revert) snapshot|volume (?:restore|backup show) --backup)$/,
   "a grant holds a name, which no application need have yet": /^app access \w+ name$/,
   "a name of any kind, which the member resolves": /^why thing$/,
   "a number": /^tenant set --instances$/,

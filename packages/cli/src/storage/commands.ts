@@ -8,6 +8,7 @@ export const storage: Domain = {
   groups: [
     { path: ["volume"], summary: "Data that outlives instances" },
     { path: ["volume", "backup"], summary: "Copies of a volume in a repository" },
+    { path: ["volume", "snapshot"], summary: "Earlier contents of a volume, kept beside it" },
     { path: ["volume", "job"], summary: "Snapshots, backups and restores under way" },
     { path: ["workload", "backup"], summary: "Backups of whole virtual machines" },
     { path: ["workload", "snapshot"], summary: "Snapshots of whole virtual machines" },

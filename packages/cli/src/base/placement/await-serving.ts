@@ -14,6 +14,8 @@ export interface Awaiting {
   /** The outages from before the restore. One that the restore has not changed is listed, and not waited for. */
   readonly before?: readonly Outage[];
   readonly withinMs?: number | undefined;
+  /** How to wait instead, if the member is older than 0.8.0. */
+  readonly withoutOutages?: () => Promise<void>;
 }
 
 const defaultWaitMs = 120_000;
@@ -37,6 +39,10 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
     return down;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
+    if (error.reason === "not_found" && awaiting.withoutOutages !== undefined) {
+      await awaiting.withoutOutages();
+      return [];
+    }
     const why = error.reason === "not_found" ? "its members are older than 0.8.0" : error.message;
     shell.err(`warning: the cluster does not say whether all serves again (${why}); see: aether health\n`);
     return [];

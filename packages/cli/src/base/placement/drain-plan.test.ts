@@ -126,3 +126,11 @@ it("a person is asked before an instance is left without a node, and only then",
 it.each([{ yes: true }, { inIsTerminal: false }, { errIsTerminal: false }])("a script is only warned: %j", async (how) => {
   expect(await confirmAs(withoutNode(true), how)).toMatch(/^warning: db.0 stops.*\n$/);
 });
+
+it("a drain names the DRBD snapshots that an instance leaves behind", async () => {
+  const volume = { node: "n1", driver: "drbd", hasCurrentCopy: true, stayingSnapshots: ["monday"] };
+  const volumes = ["db.0.data", "db.2.data"].map((id) => ({ ...volume, id }));
+  expect(await warnOfStops(clusterWith({ kind: "process", volumes }), ["n1"])).toMatch(
+    /^warning: db.0 moves .* stay on n1, and no other node can restore them: db.0.data@monday\n$/,
+  );
+});

@@ -1,6 +1,7 @@
 /** What a drain would do to each instance, as far as the cluster knows before any auction. */
 import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { slotOf } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { confirm } from "../terminal/confirm.ts";
@@ -21,6 +22,8 @@ export interface DrainStep {
   readonly staysDown?: true;
   /** Its node has so many instances that the members did not check for each whether another node fits. */
   readonly unchecked?: true;
+  /** The snapshots of its DRBD volumes, which stay on the node, each as VOLUME@NAME. */
+  readonly stayingSnapshots?: readonly string[];
 }
 
 type Outcome = Omit<DrainStep, "instance" | "kind">;
@@ -40,13 +43,13 @@ export async function planDrain(api: Api, nodes: readonly string[], pool?: strin
     for (const instance of workload.instances.filter((each) => isDrained(each) && !hasEnded(each))) {
       const planned = planStep(instance, workload, unplaced.get(instance.name));
       const outcome = uncheckedNodes.has(instance.node) ? withDoubt(planned) : planned;
-      steps.push({ instance: instance.name, kind: workload.kind, ...outcome });
+      steps.push({ instance: instance.name, kind: workload.kind, ...withStayingSnapshots(outcome, instance, workload) });
     }
   }
   return steps;
 }
 
-/** A line for each instance that would stay down, and each machine that would be switched off. */
+/** A line for each instance that would stay down or leave snapshots behind, and each machine that would be switched off. */
 export const warnOfStops = async (api: Api, nodes: readonly string[], pool?: string): Promise<string> =>
   formatWarnings(await readSteps(api, nodes, pool));
 
@@ -80,11 +83,13 @@ async function readSteps(api: Api, nodes: readonly string[], pool?: string): Pro
   return (await orNull(planDrain(api, nodes, pool))) ?? [];
 }
 
+const needsWarning = ({ kind, action, staysDown, stayingSnapshots }: DrainStep): boolean =>
+  staysDown === true || stayingSnapshots !== undefined || (kind === "vm" && action === "stop");
+
 function formatWarnings(steps: readonly DrainStep[]): string {
-  const stops = steps.filter(({ kind, action, staysDown }) => staysDown === true || (kind === "vm" && action === "stop"));
-  const warnings = stops.map(
-    ({ instance, kind, text }) => `${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}`,
-  );
+  const warnings = steps
+    .filter(needsWarning)
+    .map(({ instance, kind, text }) => `${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}`);
   const uncheckedCount = steps.filter(({ unchecked }) => unchecked === true).length;
   if (uncheckedCount > 0)
     warnings.push(`the node has too many instances to check each: ${counted(uncheckedCount, "instance")} may find no other node`);
@@ -106,6 +111,16 @@ async function readFits(api: Api, nodes: readonly string[]) {
 /** A move is not promised without evidence that another node fits. */
 const withDoubt = (outcome: Outcome): Outcome =>
   outcome.action === "move" ? { ...outcome, text: `${outcome.text}, if one fits`, unchecked: true } : outcome;
+
+function withStayingSnapshots(outcome: Outcome, { name, node }: InstanceShown, { volumes }: WorkloadShown): Outcome {
+  const stayingSnapshots = volumes.flatMap((volume) => {
+    if (volume.stayingSnapshots === undefined || volume.node !== node || !name.endsWith(`.${slotOf(volume.id)}`)) return [];
+    return volume.stayingSnapshots.map((snapshot) => `${volume.id}@${snapshot}`);
+  });
+  if (stayingSnapshots.length === 0) return outcome;
+  const text = `${outcome.text}; these snapshots stay on ${node}, and no other node can restore them: ${stayingSnapshots.join(", ")}`;
+  return { ...outcome, text, stayingSnapshots };
+}
 
 const hasEnded = ({ state }: InstanceShown): boolean => ["succeeded", "failed", "stopped"].includes(state);
 

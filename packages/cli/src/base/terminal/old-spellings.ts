@@ -41,6 +41,8 @@ const commandRenames: readonly Rename[] = [
   ["auction show", "workload auction show"],
   ["volume backup", "volume backup create"],
   ["volume backups", "volume backup list"],
+  ["volume verify", "volume backup verify"],
+  ["volume snapshot", "volume snapshot create"],
   ["volume jobs", "volume job list"],
   ["volume cancel", "volume job cancel"],
   ["dashboard sessions", "dashboard session list"],
@@ -93,3 +95,8 @@ export const addGroupAliases: (group: Group) => Group = withAliases(groupRenames
 
 /** Today's words for a released command: "deploy status" gives "app status". */
 export const currentSpelling = (line: string): string => commandRenames.find(([old]) => old === line)?.[1] ?? line;
+
+const formerNames = ["volume backup verify", "volume snapshot create", "volume snapshot list", "volume snapshot remove"];
+
+/** Whether a release took this command's verb for the name of a volume. A line that names no other volume keeps that meaning. */
+export const endsInFormerName = (path: readonly string[]): boolean => formerNames.includes(path.join(" "));

@@ -22,6 +22,7 @@ import {
   type OutputFormat,
 } from "./command.ts";
 import { usage, type Failure } from "./failure.ts";
+import { endsInFormerName } from "./old-spellings.ts";
 import { habitHint } from "./other-tools-hints.ts";
 import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
@@ -79,6 +80,8 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
   try {
     return parseCall(command, line);
   } catch (error) {
+    const asReleased = parseVerbAsName(line, commands);
+    if (asReleased !== undefined) return asReleased;
     // A command that is a group as well takes a mistyped verb for its argument. If that is likely, the error speaks of the group's verbs.
     if (group !== undefined && seemsToLackVerb(path, line, table)) throw missingCommand(path, line, table);
     throw error;
@@ -227,6 +230,19 @@ function isVerbAnArgument(command: CommandSpec, typedPath: Path, given: FlagsAnd
   if (!given.hasOldFlagName || given.positional.length > 0) return false;
   if (command.flags.some((flag) => flag.replacesArgument === true && given.values.has(flag.name))) return false;
   return command.aliases?.some((alias) => samePath(alias, typedPath.slice(0, -1))) === true;
+}
+
+/** The line as a release read it, for which its verb was a name. Undefined if no release took the line. */
+function parseVerbAsName(line: SplitLine, commands: readonly CommandSpec[]): Parsed | undefined {
+  const typedPath = line.typedPath.slice(0, -1);
+  const command = findSpelled(typedPath, commands);
+  if (command === undefined || !endsInFormerName(line.typedPath)) return undefined;
+  try {
+    return parseCall(command, { ...line, typedPath, otherWords: [...line.typedPath.slice(-1), ...line.otherWords] });
+  } catch {
+    // The caller reports the fault of today's command.
+    return undefined;
+  }
 }
 
 /** Separates flags from arguments. A flag with a value takes the next word whatever that is, even if it begins with "-". */

@@ -4,6 +4,10 @@ import { detach, tableAndJson, text, timeout, yes } from "../../base/terminal/fl
 
 const target = { name: "name", about: "an application or a service", completion: "app" } as const;
 const following = [detach, timeout("how long to follow it (default 24h); it goes on afterwards")];
+const whichBackup = [
+  text("backup", "ID", "one of `aether app backup list` (default: the newest)"),
+  text("at", "TIME", "the newest backup up to this time: '2h ago'"),
+];
 
 export const backupCommands: readonly CommandSpec[] = [
   {
@@ -37,6 +41,25 @@ export const backupCommands: readonly CommandSpec[] = [
     load: () => import("./list.ts"),
   },
   {
+    path: ["app", "backup", "show"],
+    summary: "Show the volumes in a backup of an application or a service",
+    about: "For the files of one: aether volume backup show VOLUME --backup ID",
+    examples: [{ line: "aether app backup show shop", about: "the newest whole backup" }],
+    args: [target],
+    flags: [...whichBackup, timeout("how long to wait for a node (default 2m)")],
+    outputs: tableAndJson,
+    load: () => import("./show.ts"),
+  },
+  {
+    path: ["app", "backup", "verify"],
+    summary: "Read an application's repositories back, and check them",
+    examples: [{ line: "aether app backup verify shop", about: "" }],
+    args: [target],
+    flags: following,
+    outputs: tableAndJson,
+    load: () => import("./verify.ts"),
+  },
+  {
     path: ["app", "restore"],
     summary: "Restore all volumes of an application or a service",
     about:
@@ -49,8 +72,7 @@ export const backupCommands: readonly CommandSpec[] = [
     ],
     args: [target],
     flags: [
-      text("backup", "ID", "one of `aether app backup list` (default: the newest)"),
-      text("at", "TIME", "the newest backup up to this time: '2h ago'"),
+      ...whichBackup,
       { name: "undo", kind: "switch", about: "go back to what the last restore has replaced" },
       { name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" },
       yes,

@@ -1,44 +1,40 @@
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
-import { awaitServing } from "../../base/placement/await-serving.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { momentText, parseMoment } from "../../base/terminal/moment.ts";
+import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "../../storage/volume/secrets-text.ts";
-import {
-  countText,
-  findCause,
-  followSet,
-  leftOutText,
-  partialHint,
-  readSets,
-  refreshSets,
-  withTarget,
-  type Target,
-} from "./target.ts";
+import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
 import { fateText } from "../../storage/volume/backup-text.ts";
+import { prepareWait } from "../../storage/volume/await-users.ts";
+import { chooseSet } from "./choose.ts";
 
 interface Choice {
   readonly source: { readonly backup: string; readonly undo?: true };
   readonly what: string;
+  readonly volumes: readonly { readonly volume: string }[];
 }
 
 /** `aether app restore NAME`. */
-export const run = withTarget(async (target) => {
+export const run = withTarget(restoreApplication);
+
+export async function restoreApplication(target: Target): Promise<void> {
   const { api, call, shell, application, scope, name } = target;
   refuseMixedSources(target);
   const sets = await readSets(target);
   if (call.switched("accept-partial")) return acceptPartial(target, sets);
-  const { source, what } = call.switched("undo") ? chooseUndo(target, sets) : await chooseBackup(target, sets);
+  const { source, what, volumes } = call.switched("undo") ? chooseUndo(target, sets) : await chooseBackup(target, sets);
   refuseBy(sets.obstacle);
 
   // Choosing the backup may have read the repository for the first time, so the volumes' last backups are asked for again.
   shell.err(planText(await readSets(target)));
-  const question = `this replaces the data of ${countText(sets.volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
+  const question = `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
   await confirmByName(shell, question, name, call.switched("yes"));
+  const ids = volumes.map(({ volume }) => volume);
+  const awaitInstances = await prepareWait(target, ids);
   const { answer } = await clientOf(api).applicationBackups.restore(application, once({ body: { ...scope, ...source } }));
   if (call.switched("detach"))
     return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
@@ -48,8 +44,8 @@ export const run = withTarget(async (target) => {
   printResult(call, shell, { id: answer.id, ...source, jobs }, `${name} is restored from ${what}: ${countText(jobs)}`);
   shell.err(keptText(jobs, name));
   shell.err(formatRestoredSecrets(jobs.map(({ outcome }) => outcome)));
-  await awaitServing(api, shell, { volume: jobs[0]?.volume, withinMs: call.duration("timeout") });
-});
+  await awaitInstances();
+}
 
 function refuseMixedSources({ call }: Target): void {
   const switched = ["undo", "accept-partial"].filter((flag) => call.switched(flag));
@@ -63,38 +59,20 @@ function refuseBy(obstacle: SetShown["obstacle"]): void {
 
 /** The request names one backup, so that a later one cannot take the place of the one that was confirmed. */
 async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
-  const { call, name } = target;
-  const named = call.text("backup")?.toLowerCase();
-  const at = call.text("at");
-  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
-  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
-  const pickWhole = ({ backups }: SetsShown) => findWhole(backups, named, until);
-
-  // A new cluster knows no backup until its nodes have read the repository.
-  const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : sets;
-  const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
-  if (found === undefined) {
-    const which =
-      named === undefined
-        ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
-        : `backup ${printable(named.slice(0, 70))} of ${name}`;
-    throw new Failure(exit.notFound, `the repository has no ${which}`, `see: aether app backup list ${name}`);
-  }
+  const found = await chooseSet(target, sets);
   refuseBy(found.obstacle);
   const holds = found.oneMoment ? "one moment" : "several moments";
   const origin = found.madeFor === undefined ? "" : `, made for the application ${printable(found.madeFor)}`;
-  return { source: { backup: found.id }, what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})` };
+  return {
+    source: { backup: found.id },
+    what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
+    volumes: found.volumes,
+  };
 }
 
-/** Another application's data is taken only if a person names its backup. */
-export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
-  const whole = backups.filter(({ missing }) => missing.length === 0);
-  if (named !== undefined) return whole.find(({ id }) => id === named);
-  return whole.findLast(({ at, madeFor }) => at <= until && madeFor === undefined);
-}
-
-function chooseUndo({ name }: Target, { undo }: SetsShown): Choice {
-  if (undo !== null) return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}` };
+function chooseUndo({ name }: Target, { undo, volumes }: SetsShown): Choice {
+  if (undo !== null)
+    return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, volumes };
   throw new Failure(
     exit.notFound,
     `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,

@@ -10,7 +10,14 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { followJob, requestJob, requireSuccess, withBackups, type Session } from "../../storage/volume/backup-api.ts";
+import {
+  followJob,
+  listBackups,
+  requestJob,
+  requireSuccess,
+  withBackups,
+  type Session,
+} from "../../storage/volume/backup-api.ts";
 import { activityText } from "../../storage/volume/backup-text.ts";
 import { fullNameOfService, readServices, servicesNamed } from "../deploy/targets.ts";
 
@@ -36,10 +43,26 @@ export const readSets = ({ api, application, scope }: Target): Promise<SetsShown
   clientOf(api).applicationBackups.list(application, { query: scope });
 
 /** Has the nodes read the repository, for each volume. */
-export async function refreshSets(target: Target, { volumes }: SetsShown): Promise<SetsShown> {
+export async function refreshSets(target: Target, sets: SetsShown): Promise<SetsShown> {
   const jobs: string[] = [];
-  for (const { volume } of volumes) jobs.push(await requestJob(target.api, volume, { kind: "list", from: volume }));
+  for (const { volume } of sets.volumes) jobs.push(await requestJob(target.api, volume, { kind: "list", from: volume }));
   for (const job of jobs) requireSuccess(await followJob(target, job, 120_000));
+  return refreshUnfilled(target, sets);
+}
+
+/**
+ * The same for the volumes of jobs that have not run here, of which only another cluster can have made backups. A failure is only a
+ * warning, because such a job may name a repository that does not exist yet.
+ */
+export async function refreshUnfilled(target: Target, { unfilled = [] }: SetsShown): Promise<SetsShown> {
+  for (const volume of unfilled) {
+    try {
+      await listBackups(target, volume, volume);
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      target.shell.err(`warning: a restore may leave out ${volume}, whose backups cannot be read: ${printable(error.message)}\n`);
+    }
+  }
   return readSets(target);
 }
 

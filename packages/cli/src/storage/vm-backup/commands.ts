@@ -86,7 +86,7 @@ export const vmBackupCommands: readonly CommandSpec[] = [
   },
   {
     path: ["workload", "restore"],
-    summary: "Bring a virtual machine back from a backup",
+    summary: "Bring a virtual machine back from a backup or snapshot",
     about:
       "All disks are restored beside the present ones and verified. Then the machine stops,\n" +
       "and boots from them. The replaced data is kept for a day, while there is room.",
@@ -95,6 +95,8 @@ export const vmBackupCommands: readonly CommandSpec[] = [
       { line: "aether workload restore office --at '2h ago' --node a2", about: "an earlier one, on another node" },
       { line: "aether workload restore office --as office-old", about: "as a second machine" },
       { line: "aether workload restore office --path root/1/etc/hosts --to .", about: "one file" },
+      { line: "aether workload restore office --snapshot before-update", about: "" },
+      { line: "aether workload restore office --undo", about: "back to what was replaced" },
       { line: "aether workload restore office --repository /mnt/backups", about: "in a new cluster" },
     ],
     args: [machine],
@@ -103,6 +105,8 @@ export const vmBackupCommands: readonly CommandSpec[] = [
       atFlag,
       text("path", "PATH", "only this file or folder, as `aether workload backup show` names it"),
       { ...text("to", "FILE", "where to write that, on this computer"), completion: "file" },
+      text("snapshot", "NAME", "go back to this snapshot instead"),
+      { name: "undo", kind: "switch", about: "go back to the disks that the last restore has replaced" },
       text("as", "NAME", "make a new workload, and leave the machine as it is"),
       { ...text("node", "NODE", "where (default: the machine's node if it answers, else the best bidder)"), completion: "node" },
       { name: "keep-definition", kind: "switch", about: "restore only the disks" },

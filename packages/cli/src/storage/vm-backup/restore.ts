@@ -8,6 +8,7 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { isReader } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
+import type { Flag, Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -19,13 +20,34 @@ import { readCatalog } from "../volume/backup-api.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
 import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
+import { run as revert } from "../vm-snapshot/revert.ts";
+import { run as undoRestore } from "./undo.ts";
 
 interface Requested {
   readonly workload: string;
   readonly written: Written & { readonly answer: { readonly job: string } };
 }
 
-export const run = withVmBackups(async (session) => {
+export const run: Run = (call, shell) => {
+  if (call.switched("undo")) {
+    refuseOtherFlags(call, "undo");
+    return undoRestore(call, shell);
+  }
+  if (call.text("snapshot") === undefined) return restoreBackup(call, shell);
+  refuseOtherFlags(call, "snapshot", "keep-definition");
+  return revert(call, shell);
+};
+
+/** The other flags are about backups. To ignore one such as `--as` would replace a machine that was to stay as it is. */
+function refuseOtherFlags(call: Invocation, source: string, ...options: readonly string[]): void {
+  const allowed = new Set([source, ...options, "yes", "detach", "timeout"]);
+  const isGiven = ({ name, kind }: Flag): boolean => (kind === "switch" ? call.switched(name) : call.text(name) !== undefined);
+  const other = call.command.flags.find((flag) => !allowed.has(flag.name) && isGiven(flag));
+  if (other !== undefined)
+    throw usage(`--${source} and --${other.name} do not go together`, "see: aether workload restore --help");
+}
+
+const restoreBackup = withVmBackups(async (session) => {
   const { api, call, shell, connection } = session;
   if ((call.text("path") ?? call.text("to")) !== undefined) return restoreFiles(session);
   refuseWrongFlags(session);

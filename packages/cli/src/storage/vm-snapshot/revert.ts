@@ -6,10 +6,11 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, chooseInstance, findSnapshot, noteAttachedVolumes, withMachine } from "./api.ts";
 
-/** `aether workload revert NAME SNAPSHOT`. */
+/** `aether workload revert NAME SNAPSHOT`, and `aether workload restore NAME --snapshot SNAPSHOT`. */
 export const run = withMachine(async (session) => {
   const { api, call, shell, connection, workload } = session;
-  const { instance, name, at, changes } = await findSnapshot(session, await chooseInstance(session), call.arg("snapshot"));
+  const named = call.args["snapshot"] ?? call.text("snapshot") ?? "";
+  const { instance, name, at, changes } = await findSnapshot(session, await chooseInstance(session), named);
   const keepDefinition = call.switched("keep-definition");
   const definition = keepDefinition || changes.length === 0 ? "" : `, and brings back its former ${changes.join(", ")}`;
   const loss = `this stops ${instance}, discards all that it has written since ${momentText(at)}${definition}`;

@@ -1,6 +1,6 @@
 /** Requests jobs on volumes, follows them, and reads catalogs: the cluster's list of a volume's backups and snapshots. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { CatalogShown, JobShown, Undo } from "@aether/core/internal/storage/backup/shapes";
 import { anyVolumeIdPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -9,6 +9,8 @@ import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { readVolume } from "../../base/placement/volumes.ts";
+import { endsInFormerName } from "../../base/terminal/old-spellings.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -38,6 +40,14 @@ export function checkedVolume(id: string): string {
   throw usage(`${JSON.stringify(id.slice(0, 60))} is no id of a volume, such as db.0.data`, "see: aether volume list");
 }
 
+/** `volume snapshot list` was released as the snapshot of a volume named "list". Without such a volume, the line lacks its argument. */
+export async function refuseVerbAsVolume({ api, call }: Session, id: string): Promise<void> {
+  const typed = [...call.command.path.slice(0, -1), id];
+  if (!endsInFormerName(typed) || (await readVolume(api, id)) !== undefined) return;
+  const command = ["aether", ...typed].join(" ");
+  throw usage(`${command} needs VOLUME`, `see: ${command} --help`);
+}
+
 export function checkedSnapshot(name: string): string {
   if (snapshotNamePattern.test(name)) return name;
   throw usage(
@@ -47,6 +57,15 @@ export function checkedSnapshot(name: string): string {
 }
 
 export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
+
+/** The way back to the data that the volume's last restore has replaced, while that is kept. */
+export async function readUndo(api: Api, volume: string): Promise<Undo | undefined> {
+  const { undo, snapshots } = await readCatalog(api, volume);
+  if (undo !== undefined) return undo;
+  // A member of 0.7.0 names no undo. The snapshot's name ends in the restore's id.
+  const kept = snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
+  return kept && { id: kept.name.slice(-8), at: kept.at, task: { kind: "rollback", name: kept.name } };
+}
 
 /** By volume, each with its newest backup only. None from a member of an earlier release. */
 export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {

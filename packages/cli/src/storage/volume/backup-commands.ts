@@ -19,14 +19,32 @@ const whichBackup = [
 
 export const volumeBackupCommands: readonly CommandSpec[] = [
   {
-    path: ["volume", "snapshot"],
+    path: ["volume", "snapshot", "create"],
     summary: "Keep a volume's present content beside it",
     about: "A folder is copied while its instance is frozen. The hooks of [backup] run before and after.",
-    examples: [{ line: "aether volume snapshot db.0.data --name before-upgrade", about: "" }],
+    examples: [{ line: "aether volume snapshot create db.0.data --name before-upgrade", about: "" }],
     args: [volumeArgument],
     flags: [text("name", "NAME", "default: the time"), ...following],
     outputs: tableAndJson,
     load: () => import("./snapshot.ts"),
+  },
+  {
+    path: ["volume", "snapshot", "list"],
+    summary: "Show a volume's snapshots",
+    examples: [{ line: "aether volume snapshot list db.0.data", about: "" }],
+    args: [volumeArgument],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./snapshot-list.ts"),
+  },
+  {
+    path: ["volume", "snapshot", "remove"],
+    summary: "Delete a snapshot of a volume",
+    examples: [{ line: "aether volume snapshot remove db.0.data before-upgrade", about: "" }],
+    args: [volumeArgument, { name: "snapshot", about: "a name of `aether volume snapshot list`" }],
+    flags: [yes, ...following],
+    outputs: tableAndJson,
+    load: () => import("./snapshot-remove.ts"),
   },
   {
     path: ["volume", "backup", "create"],
@@ -73,9 +91,9 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./backup-files.ts"),
   },
   {
-    path: ["volume", "verify"],
+    path: ["volume", "backup", "verify"],
     summary: "Read a volume's whole repository back, and check it",
-    examples: [{ line: "aether volume verify db.0.data", about: "" }],
+    examples: [{ line: "aether volume backup verify db.0.data", about: "" }],
     args: [volumeArgument],
     flags: following,
     outputs: tableAndJson,

@@ -52,7 +52,7 @@ export async function* readBackup(
   throw new Failure(
     exit.failed,
     `${target.node} could not read the backup: ${printable(message)}`,
-    `see: aether volume verify ${volume}`,
+    `see: aether volume backup verify ${volume}`,
   );
 }
 

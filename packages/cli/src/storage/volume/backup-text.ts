@@ -1,7 +1,7 @@
 /** Backups and jobs in words. */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { CatalogShown, JobShown, RestorePlan } from "@aether/core/internal/storage/backup/shapes";
-import type { Backup, Consistency } from "@aether/core/internal/storage/job/shapes";
+import type { Backup, Consistency, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
@@ -21,6 +21,9 @@ export function holdsText({ consistency, madeFor, isOwnerUnknown }: Backup): str
   if (madeFor === undefined) return moment;
   return `${moment}, of ${madeFor === "" ? "a workload outside any application" : `the application ${printable(madeFor)}`}`;
 }
+
+export const describeSnapshot = ({ consistency, keptUntil }: Snapshot): string =>
+  keptUntil === undefined ? consistencyText[consistency] : `replaced data, until ${momentText(keptUntil)}`;
 
 /** For the backups of other applications whose volumes had the same id. */
 export function foreignText(foreign: readonly Backup[] = []): string | undefined {

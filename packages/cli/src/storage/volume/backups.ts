@@ -4,7 +4,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checkedVolume, listBackups, readCatalog, withBackups } from "./backup-api.ts";
-import { consistencyText, foreignText, holdsText, warningsOf } from "./backup-text.ts";
+import { describeSnapshot, foreignText, holdsText, warningsOf } from "./backup-text.ts";
 
 interface Row extends Pick<Backup, "id" | "at" | "bytes"> {
   readonly kind: string;
@@ -19,9 +19,8 @@ const columns: readonly Column<Row>[] = [
   { title: "HOLDS", cell: ({ holds }) => holds },
 ];
 
-function snapshotRow({ name, at, consistency, keptUntil }: Snapshot): Row {
-  const holds = keptUntil === undefined ? consistencyText[consistency] : `replaced data, until ${momentText(keptUntil)}`;
-  return { id: name, kind: "snapshot", at, bytes: null, holds };
+function snapshotRow(snapshot: Snapshot): Row {
+  return { id: snapshot.name, kind: "snapshot", at: snapshot.at, bytes: null, holds: describeSnapshot(snapshot) };
 }
 
 /** `aether volume backup list ID`. */

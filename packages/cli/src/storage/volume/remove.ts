@@ -7,8 +7,9 @@ import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readVolume, requireVolume } from "../../base/placement/volumes.ts";
-import { checkedSnapshot, checkedVolume, readCatalogs, runJob, withBackups } from "./backup-api.ts";
+import { readCatalogs } from "./backup-api.ts";
 import { removalText } from "./backup-text.ts";
+import { run as removeSnapshot } from "./snapshot-remove.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) => {
@@ -75,14 +76,6 @@ const removeKeptCopy: Run = (call, shell) =>
     );
     return exit.done;
   });
-
-const removeSnapshot = withBackups(async (session) => {
-  const { call, shell } = session;
-  const id = checkedVolume(call.arg("volume"));
-  const name = checkedSnapshot(call.text("snapshot") ?? "");
-  await confirmByName(shell, `this deletes the snapshot ${name} of ${id} for good`, name, call.switched("yes"));
-  await runJob(session, id, { kind: "remove-snapshot", name }, () => `snapshot ${name} of ${id} is deleted`);
-});
 
 async function refuseVolumeInUse(api: Api, id: string, workload: string | undefined): Promise<never> {
   const refusal = await clientOf(api)

@@ -4,12 +4,11 @@ import { isPartial } from "@aether/core/internal/storage/job/state";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
-import { awaitServing } from "../../base/placement/await-serving.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
-import { checkedSnapshot, checkedVolume, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
+import { checkedSnapshot, checkedVolume, readCatalog, readUndo, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
 import { restoreAllHere } from "./restore-here.ts";
@@ -17,6 +16,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
 import { fateText } from "./backup-text.ts";
+import { prepareWait } from "./await-users.ts";
 
 interface Choice {
   readonly task: JobTask;
@@ -24,7 +24,9 @@ interface Choice {
 }
 
 /** `aether volume restore ID`. */
-export const run = withBackups(async (session) => {
+export const run = withBackups(restoreVolume);
+
+export async function restoreVolume(session: Session): Promise<void> {
   const { api, call, shell } = session;
   const id = checkedVolume(call.arg("volume"));
   refuseMixedSources(session);
@@ -42,6 +44,7 @@ export const run = withBackups(async (session) => {
   if (!isPartial(task)) shell.err(formatPlannedSecrets([restorePlan]));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
+  const awaitInstances = await prepareWait(session, [id]);
   const { outcome } = await runJob(
     session,
     id,
@@ -53,8 +56,8 @@ export const run = withBackups(async (session) => {
   else if (outcome.kept?.volumes.includes(id) === true)
     shell.err(`to undo this within a day: aether volume restore ${id} --undo\n`);
   shell.err(formatRestoredSecrets([outcome]));
-  if (!call.switched("detach")) await awaitServing(api, shell, { volume: id, withinMs: call.duration("timeout") });
-});
+  await awaitInstances();
+}
 
 async function checkPaths({ api }: Session, paths: readonly string[]): Promise<void> {
   // A script's empty variable must not turn the restore of one path into that of the whole volume.
@@ -108,17 +111,14 @@ async function chooseSource(session: Session, id: string, [path, ...morePaths]: 
 }
 
 async function chooseKeptData({ api }: Session, id: string): Promise<Choice> {
-  const { undo, snapshots } = await readCatalog(api, id);
-  if (undo !== undefined) return { task: undo.task, what: `what it held until ${momentText(undo.at)}` };
-  // A member of 0.7.0 names no undo.
-  const found = snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
+  const found = await readUndo(api, id);
   if (found === undefined)
     throw new Failure(
       exit.notFound,
       `${id} has no data that a restore has replaced; that is kept for a day while there is room, or on its former node once that answers`,
       `for its backups and snapshots: aether volume backup list ${id}`,
     );
-  return { task: { kind: "rollback", name: found.name }, what: `what it held until ${momentText(found.at)}` };
+  return { task: found.task, what: `what it held until ${momentText(found.at)}` };
 }
 
 async function chooseSnapshot({ api }: Session, id: string, name: string): Promise<Choice> {

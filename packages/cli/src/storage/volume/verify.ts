@@ -1,6 +1,6 @@
 import { checkedVolume, runJob, withBackups } from "./backup-api.ts";
 
-/** `aether volume verify ID`. */
+/** `aether volume backup verify ID`. */
 export const run = withBackups(async (session) => {
   const id = checkedVolume(session.call.arg("volume"));
   await runJob(

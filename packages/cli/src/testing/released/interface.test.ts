@@ -55,6 +55,8 @@ it.each([
   "scale NAME -n 1",
   "rollback NAME",
   "top NAME",
+  "volume snapshot NAME",
+  "volume snapshot NAME --name x",
 ])("in `%s`, a name that has become a verb is still a name", (line) => {
   const path = line.split(" NAME")[0]!;
   const verbs = new Set(commands.flatMap((command) => command.path));

@@ -57,6 +57,7 @@ import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { rolesField } from "../../workloads/placement/roles.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
+import { listSnapshots } from "../../storage/backup/target.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -399,6 +400,7 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
 }
 
 function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volumes"][number] {
+  const stayingSnapshots = peersOf(row).length === 0 ? [] : listSnapshots(world, id).map(({ name }) => name);
   const hasCurrentDrbdCopy = peersOf(row).some((copy) => isCurrent(world, copy));
   return {
     id,
@@ -407,5 +409,6 @@ function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volume
     sizeBytes: row.sizeBytes,
     deleting: row.wanted === "deleted",
     ...(hasCurrentDrbdCopy && { hasCurrentCopy: true }),
+    ...(stayingSnapshots.length > 0 && { stayingSnapshots }),
   };
 }

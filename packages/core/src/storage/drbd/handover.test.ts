@@ -11,6 +11,8 @@ import { volumes } from "../volume/state.ts";
 import { whyDrainWaits } from "./drain.ts";
 import * as events from "./events.ts";
 import type { CopyState, DrbdReport } from "./order.ts";
+import { showWorkload } from "../../scheduling/workload/show.ts";
+import { keptByRestore } from "../backup/testing/kept-data.ts";
 
 const id = "db.0.data";
 const limits = { bytesPerSecond: 2 ** 25, maxLatencyMs: 50 };
@@ -161,4 +163,11 @@ it("the last copy keeps its slot, which is its node id in DRBD 9", () => {
   site.apply([events.DrbdCopyRemoved.of(id, { node: "a1" })]);
   site.apply([events.DrbdConfigured.of(id, { incarnation: 1, address: "10.0.0.2", port: 17_000, limits })]);
   expect(site.row.drbd?.copies).toMatchObject([{ node: "a2", slot: 1 }]);
+});
+
+it("a workload names the snapshots that another primary would not have", () => {
+  const site = new Site("folder");
+  site.apply([keptByRestore(id, "a1")]);
+  const shown = showWorkload(site.world, site.world.get(workloads, "db")!, site.now);
+  expect(shown.volumes).toMatchObject([{ stayingSnapshots: ["before-restore-0000000a"] }]);
 });

@@ -51,7 +51,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "import data|ingress maintenance o(?:n|ff)|app deployment show|app backup [a-z]+|app (?!deployment|access|backup)[a-z]+",
     "deploy (?:status|promote|rollback|resume|pause|complete)",
   ].join("|"),
-  volume: "site replicate|volume (?:job cancel|backup [a-z]+|(?!create|list|job|backup)[a-z]+)",
+  volume: "site replicate|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",
 };
 
 /** A full stop after an id ends the sentence. A word before a slash is an application, and so the start of a full name. */

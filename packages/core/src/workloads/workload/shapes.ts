@@ -151,8 +151,15 @@ export const WorkloadShown = named(
     instances: Schema.Array(InstanceShown),
     /** Other placements that have ended, newest first. Their nodes still have their logs. */
     earlier: Schema.Array(InstanceShown),
-    /** `hasCurrentCopy`: a synchronous one on another node, where its instance can go on. */
-    volumes: Schema.Array(Schema.Struct({ ...volumeFields, hasCurrentCopy: Schema.optionalKey(Schema.Literal(true)) })),
+    volumes: Schema.Array(
+      Schema.Struct({
+        ...volumeFields,
+        /** It has a synchronous copy on another node, where its instance can go on. */
+        hasCurrentCopy: Schema.optionalKey(Schema.Literal(true)),
+        /** The names of the snapshots that stay on its node when another copy becomes the primary. */
+        stayingSnapshots: Schema.optionalKey(Schema.Array(Text)),
+      }),
+    ),
     /** The names of the secrets that its instances get, if there are any. */
     secrets: Schema.optionalKey(Schema.Array(Text)),
     /** Standalone volumes that are attached to its machines, if there are any. */

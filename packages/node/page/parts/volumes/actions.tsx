@@ -41,7 +41,7 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
       <Action
         label="Take a snapshot"
         question={`Take a snapshot of ${id}?`}
-        command={({ name }) => aether`volume snapshot ${id} --name ${name}`}
+        command={({ name }) => aether`volume snapshot create ${id} --name ${name}`}
         {...jobOf(id, ({ name }) => ({ kind: "snapshot", ...(name && { name }) }))}
         done="The snapshot is being taken."
       >

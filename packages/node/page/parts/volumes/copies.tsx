@@ -42,7 +42,7 @@ export function Snapshots({ volume, catalog }: VolumeProps) {
                   label="Remove"
                   question={`Remove snapshot ${name}?`}
                   kind="danger"
-                  command={aether`volume remove ${id} --snapshot ${name}`}
+                  command={aether`volume snapshot remove ${id} ${name}`}
                   {...jobOf(id, () => ({ kind: "remove-snapshot", name }))}
                   done={`Snapshot ${name} is being removed.`}
                 >
@@ -70,7 +70,7 @@ export function Backups({ volume, catalog }: VolumeProps) {
       {backups.length > 0 && (
         <Action
           label="Verify"
-          command={aether`volume verify ${id}`}
+          command={aether`volume backup verify ${id}`}
           {...jobOf(id, () => ({ kind: "verify" }))}
           done="The whole repository is being read back."
         />

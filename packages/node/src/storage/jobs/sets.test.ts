@@ -332,3 +332,35 @@ describe("the restore of an application", () => {
     ).toContain(`aether fence start ${dead}`);
   });
 });
+
+describe("the volume of a job that has not run", () => {
+  const volume = "report.0.out";
+  const nightly = `[[jobs]]\nname = "report"\ncommand = ["run"]\nschedule = "0 3 * * *"
+volumes = [{ name = "out", path = "out", size = "1GiB" }]\n`;
+
+  async function backedUp() {
+    const site = new Shop();
+    await site.deploy(blueprint() + nightly);
+    await site.pass(20_000);
+    return { site, backup: await site.backUp() };
+  }
+
+  it("is not missed in a backup, or in its restore", async () => {
+    const { site, backup } = await backedUp();
+    expect(site.sets()).toMatchObject({ unfilled: [volume], leftOut: [], backups: [{ missing: [] }] });
+    expect(await site.restoreUntilSwap(backup)).toHaveLength(5);
+  });
+
+  it("is restored from a backup that has it", async () => {
+    const { site, backup } = await backedUp();
+    const set = { id: backup, instances: 0, inStep: true, application: "shop" };
+    const backups = [{ id: "0000000b", at: 0, bytes: null, consistency: "stopped", set }];
+    await report(site, await ask(site, { kind: "list", from: volume }, volume), { outcome: { backups } });
+    await site.pass(120_000);
+    expect(site.sets().backups[0]?.volumes).toHaveLength(6);
+    await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
+    await site.pass(5_000);
+    expect(site.world.get(volumes, volume)?.row.used).toBe(true);
+    expect(site.running()).toBe(all);
+  });
+});

@@ -23,12 +23,14 @@ import { listKnownSets, listMembers, membersMax, servicesOf, type KnownSet, type
 import { undoTaskOf } from "../set-aside.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
+/** Chooses the unfilled volumes that count as members for this command. */
+type ChooseUnfilled<C> = (world: World, command: C, unfilled: readonly Member[]) => readonly Member[];
 type ScopedCommand = { readonly id: string; readonly service?: string };
 
 export const backupSetRules = [
   BackUpApplication.decidedBy(withMembers(decideBackup)),
-  RestoreApplication.decidedBy(withMembers(decideRestore)),
-  AcceptPartialRestore.decidedBy(withMembers(decideAcceptance)),
+  RestoreApplication.decidedBy(withMembers(decideRestore, listFilledByRestore)),
+  AcceptPartialRestore.decidedBy(withMembers(decideAcceptance, (_world, _command, unfilled) => unfilled)),
 ];
 
 const scopeOf = ({ id, service }: ScopedCommand): Scope => ({ application: id, service });
@@ -43,14 +45,15 @@ export function unknownScopeRefusal(world: World, caller: Pick<Identity, "name">
   return reject("not_found", `there is no ${what} ${scope.application}`, "see: aether app list");
 }
 
-function withMembers<C extends ScopedCommand>(rule: Rule<C>) {
+function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseUnfilled: ChooseUnfilled<C> = () => []) {
   return (world: World, command: C, context: DecideContext): Decision => {
     const scope = scopeOf(command);
     const refusal = unknownScopeRefusal(world, context.actor, scope) ?? actorRefusal(world, context);
     if (refusal !== null) return refusal;
     if (!supports(world, "backupSets")) return refuseFeature("backupSets", "this");
     const name = nameOf(world, scope);
-    const { members, leftOut } = listMembers(world, scope);
+    const { members: filled, unfilled, leftOut } = listMembers(world, scope);
+    const members = [...filled, ...chooseUnfilled(world, command, unfilled)];
     if (members.length > membersMax)
       return reject("too_large", `${name} has more than ${membersMax} volumes`, "name one service at a time");
     if (members.length > 0) return rule(world, command, context, members);
@@ -86,6 +89,15 @@ function decideBackup(world: World, command: ScopedCommand, context: DecideConte
 function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
   const work = replacesData(row.task) ? "restored" : "backed up";
   return reject("conflict", `${name} is being ${work} already`, `wait, or: aether volume job cancel ${id}`);
+}
+
+function listFilledByRestore(
+  world: World,
+  { backup }: typeof RestoreApplication.Type,
+  unfilled: readonly Member[],
+): readonly Member[] {
+  const known = listKnownSets(world, unfilled).find(({ id }) => id === backup);
+  return unfilled.filter(({ volume }) => known?.backups.has(volume) === true);
 }
 
 function decideRestore(

@@ -77,15 +77,16 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
 });
 
 export function showSets(world: World, scope: Scope): SetsShown {
-  const { members, leftOut } = listMembers(world, scope);
-  const hold = findHoldOn(world, members);
+  const { members, unfilled, leftOut } = listMembers(world, scope);
+  const hold = findHoldOn(world, [...members, ...unfilled]);
   return {
     volumes: members.map(({ volume }) => {
       const restorePlan = planRestore(world, volume);
       return { volume, ...(restorePlan && { restorePlan }) };
     }),
+    ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
-    backups: listKnownSets(world, members).map((known) => showSet(world, scope, known)),
+    backups: listKnownSets(world, members, unfilled).map((known) => showSet(world, scope, known)),
     undo: findUndo(world, members),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),

@@ -27,6 +27,14 @@ export interface Member {
   readonly owner?: { readonly service: string; readonly instances: number };
 }
 
+interface Membership {
+  readonly members: readonly Member[];
+  /** The volumes of jobs that have not run in this cluster. No backup takes them, and a restore fills those that its set has. */
+  readonly unfilled: readonly Member[];
+  /** The volumes that no backup policy covers, and the disks of machines. */
+  readonly leftOut: readonly string[];
+}
+
 /** What the catalogs of a scope's members know of one set. */
 export interface KnownSet {
   readonly id: string;
@@ -44,21 +52,23 @@ export const membersMax = 200;
 export const servicesOf = (world: World, { application, service }: Scope): readonly Service[] =>
   world.by(services, "application", application).filter(({ id, row }) => !row.removing && id === (service ?? id));
 
-/** `leftOut`: the volumes that no backup policy covers, and the disks of machines. */
-export function listMembers(
-  world: World,
-  scope: Scope,
-): { readonly members: readonly Member[]; readonly leftOut: readonly string[] } {
+export function listMembers(world: World, scope: Scope): Membership {
   const ofServices = servicesOf(world, scope).flatMap((service) =>
     world.by(workloads, "service", service.id).flatMap((workload) => volumesOfRelease(world, service, workload)),
   );
   const jobs = scope.service === undefined ? world.by(workloads, "application", scope.application) : [];
-  const all = [...ofServices, ...jobs.flatMap((job) => volumesOfJob(world, job))];
+  const all = [...ofServices, ...jobs.flatMap(volumesOfJob)];
   const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
-  const { members = [], leftOut = [] } = Object.groupBy(distinct, ({ volume }) =>
-    isCovered(world, volume) ? "members" : "leftOut",
+  const idsOfServices = new Set(ofServices.map(({ volume }) => volume));
+  const isUnfilled = ({ volume }: Member): boolean => !idsOfServices.has(volume) && world.get(volumes, volume)?.row.used !== true;
+  const { covered = [], others = [] } = Object.groupBy(distinct, ({ volume }) =>
+    isCovered(world, volume) ? "covered" : "others",
   );
-  return { members, leftOut: leftOut.map(({ volume }) => volume) };
+  return {
+    members: covered.filter((member) => !isUnfilled(member)),
+    unfilled: covered.filter(isUnfilled),
+    leftOut: others.filter((member) => !isUnfilled(member)).map(({ volume }) => volume),
+  };
 }
 
 function volumesOfRelease(world: World, service: Service, { id, row }: Workload): readonly Member[] {
@@ -72,11 +82,9 @@ function volumesOfRelease(world: World, service: Service, { id, row }: Workload)
   });
 }
 
-/** A job that has never run has no data. */
-function volumesOfJob(world: World, { id, row }: Workload): readonly Member[] {
+function volumesOfJob({ id, row }: Workload): readonly Member[] {
   if (isRemoved(row.wanted)) return [];
-  const ids = row.spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(id, "0", entry)));
-  return ids.flatMap((volume) => (world.get(volumes, volume)?.row.used === true ? { volume } : []));
+  return row.spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry) }));
 }
 
 export function isCovered(world: World, volume: string): boolean {
@@ -92,9 +100,9 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
   return application === undefined ? undefined : { application, service: spec?.service };
 }
 
-/** Oldest first. */
-export function listKnownSets(world: World, members: readonly Member[]): readonly KnownSet[] {
-  const labelled = members.flatMap((member) => {
+/** Oldest first. A set is whole also without the `unfilled` volumes. */
+export function listKnownSets(world: World, members: readonly Member[], unfilled: readonly Member[] = []): readonly KnownSet[] {
+  const labelled = [...members, ...unfilled].flatMap((member) => {
     const { location, backups, foreign = [] } = catalogOf(world, member.volume);
     const isPresentRepository = location === resolveBackupPolicy(world, member.volume).repository?.location;
     return isPresentRepository

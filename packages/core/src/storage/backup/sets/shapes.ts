@@ -32,6 +32,8 @@ export const SetsShown = named(
   Schema.Struct({
     /** Those that a backup takes, each with what a restore would replace. */
     volumes: Schema.Array(Schema.Struct({ volume: Text, restorePlan: Schema.optionalKey(RestorePlan) })),
+    /** The volumes of jobs that have not run in this cluster. A restore fills those that its backup is known to have. */
+    unfilled: Schema.optionalKey(Schema.Array(Text)),
     /** The volumes that no backup policy covers, and the disks of machines. */
     leftOut: Schema.Array(Text),
     /** Oldest first. */

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findWhole } from "./restore.ts";
+import { findWhole } from "./choose.ts";
 
 const whole = { bytes: null, oneMoment: true, volumes: [], missing: [], obstacle: null };
 const own = { ...whole, id: "0000000a", at: 1 };

@@ -1,0 +1,143 @@
+/** The commands of backups and snapshots, against a member that lists no outages, as those of 0.7.0. All its jobs succeed at once. */
+import { describe, expect, it } from "vitest";
+import { exit, Failure } from "./base/terminal/failure.ts";
+import { parseCommandLine } from "./base/terminal/parse.ts";
+import { processShell } from "./base/terminal/shell.ts";
+import { commands, groups } from "./commands.ts";
+import { restoreApplication } from "./delivery/backup/restore.ts";
+import { printSet } from "./delivery/backup/show.ts";
+import type { Target } from "./delivery/backup/target.ts";
+import { verifyRepositories } from "./delivery/backup/verify.ts";
+import { run as restoreMachine } from "./storage/vm-backup/restore.ts";
+import { undoRestore } from "./storage/vm-backup/undo.ts";
+import type { MachineSession } from "./storage/vm-snapshot/api.ts";
+import { refuseVerbAsVolume } from "./storage/volume/backup-api.ts";
+import { restoreVolume } from "./storage/volume/restore.ts";
+import { printSnapshots } from "./storage/volume/snapshot-list.ts";
+
+const quietShell = processShell(true);
+const disks = ["db.0.data", "db.0.wal"];
+const kept = "before-restore-0000000a";
+const job = { volume: "db.0.data", state: "succeeded", endedAt: 1, outcome: {} };
+const parts = disks.map((volume) => ({ volume, backup: "b359aec7", consistency: "frozen" }));
+const set = { id: "0000000c", at: 1, volumes: parts, missing: [], obstacle: null };
+
+class Member {
+  printed = "";
+  state = "running";
+  unfilled: readonly string[] = [];
+  keptOfWal = kept;
+  /** After a request, the instance is not ready for so many reads. */
+  readsUntilReady = 0;
+  readonly requests: string[] = [];
+
+  open(line: string): Target & MachineSession {
+    const parsed = parseCommandLine(line.split(" "), commands, groups);
+    if (parsed.kind !== "run") throw new Error(`${line} asks for help`);
+    const print = (text: string): void => void (this.printed += text);
+    const shell = { ...quietShell, out: print, err: print };
+    const api = {
+      call: async (method: string, path: string, options: { body?: { task?: object } }) =>
+        method === "GET" ? this.#read(path) : this.#request(path, options.body?.task),
+      bytes: async (path: string) => this.#list(path),
+    };
+    const names = { application: "shop", name: "shop", scope: {}, workload: "db", given: "db.0" };
+    return { api, call: parsed.call, shell, ...names } as unknown as Target & MachineSession;
+  }
+
+  #request(path: string, task: object = {}): object {
+    this.requests.push([path.split("/")[3], ...Object.values(task)].join(" "));
+    this.readsUntilReady = 2;
+    return { answer: { job: "job", jobs: ["job"] } };
+  }
+
+  #list(path: string): readonly Buffer[] {
+    if (path.startsWith("/v1/outages")) throw new Failure(exit.notFound, `there is nothing at ${path}`, "", "not_found");
+    const volumes = [...disks, "create"].map((id) => ({ id, inUse: this.state === "running", workload: "db" }));
+    return [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
+  }
+
+  #read(path: string): object {
+    if (path.startsWith("/v1/volume-jobs/")) return { ...job, jobs: [job] };
+    if (path.startsWith("/v1/applications/"))
+      return { volumes: parts, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null };
+    if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
+    const name = path.includes("wal") ? this.keptOfWal : kept;
+    return { repository: "/backups", snapshots: [{ name, at: 1, keptUntil: 2 }] };
+  }
+
+  #readWorkload(): object {
+    if (this.readsUntilReady > 0) this.readsUntilReady--;
+    const instances = [{ name: "db.0", workload: "db", ready: this.readsUntilReady === 0 }];
+    return { state: this.state, instances, spec: { template: { kind: "vm", volumes: [{ name: "data" }, { name: "wal" }] } } };
+  }
+}
+
+it.each([
+  ["volume restore db.0.data --undo --yes", restoreVolume],
+  ["app restore shop --yes", restoreApplication],
+])("`%s` waits until the instance is ready again", async (line, restore) => {
+  const member = new Member();
+  await restore(member.open(line));
+  expect(member.requests).toHaveLength(1);
+  expect(member.readsUntilReady).toBe(0);
+  expect(member.printed).not.toContain("warning");
+});
+
+describe("an application", () => {
+  it("is restored only after the backups of a job that has not run are read", async () => {
+    const member = new Member();
+    member.unfilled = ["report.0.out"];
+    await restoreApplication(member.open("app restore shop --yes --detach"));
+    expect(member.requests).toEqual(["report.0.out list report.0.out", "shop"]);
+  });
+
+  it("shows the backup of each volume", async () => {
+    const member = new Member();
+    await printSet(member.open("app backup show shop"));
+    expect(member.printed).toMatch(/^db.0.wal +b359aec7 +one moment/m);
+  });
+
+  it("verifies a repository once", async () => {
+    const member = new Member();
+    await verifyRepositories(member.open("app backup verify shop"));
+    expect(member.requests).toEqual(["db.0.wal verify"]);
+  });
+});
+
+describe("a machine", () => {
+  const undo = "workload restore db --undo --yes";
+
+  it("gets all its replaced disks back, once it is stopped", async () => {
+    const member = new Member();
+    await expect(undoRestore(member.open(undo))).rejects.toThrow("must be stopped");
+    member.state = "stopped";
+    await undoRestore(member.open(undo));
+    expect(member.requests).toEqual(disks.map((disk) => `${disk} rollback ${kept}`));
+  });
+
+  it("gets no disks of two moments", async () => {
+    const member = new Member();
+    member.keptOfWal = "before-restore-0000000b";
+    await expect(undoRestore(member.open(undo))).rejects.toThrow("not last restored together");
+  });
+
+  it.each(["--snapshot a --as copy", "--undo --snapshot a", "--undo --stopped"])("is not restored with %s", (flags) => {
+    const { call, shell } = new Member().open(`workload restore db ${flags}`);
+    expect(() => restoreMachine(call, shell)).toThrow("do not go together");
+  });
+});
+
+describe("a volume", () => {
+  it("lists its snapshots", async () => {
+    const member = new Member();
+    await printSnapshots(member.open("volume snapshot list db.0.data"));
+    expect(member.printed).toMatch(/^before-restore-0000000a .* replaced data/m);
+  });
+
+  it("is named like a verb only if it exists", async () => {
+    const check = (verb: string) => refuseVerbAsVolume(new Member().open(`volume snapshot ${verb}`), verb);
+    await expect(check("list")).rejects.toThrow("aether volume snapshot list needs VOLUME");
+    await expect(check("create")).resolves.toBeUndefined();
+  });
+});

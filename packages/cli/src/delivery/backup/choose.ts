@@ -1,0 +1,34 @@
+/** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
+import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { parseMoment } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { refreshSets, refreshUnfilled, type Target } from "./target.ts";
+
+export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {
+  const { call, name } = target;
+  const named = call.text("backup")?.toLowerCase();
+  const at = call.text("at");
+  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
+  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  const pickWhole = ({ backups }: SetsShown) => findWhole(backups, named, until);
+
+  // A new cluster knows no backup until its nodes have read the repository.
+  const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : await refreshUnfilled(target, sets);
+  const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
+  if (found === undefined) {
+    const which =
+      named === undefined
+        ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
+        : `backup ${printable(named.slice(0, 70))} of ${name}`;
+    throw new Failure(exit.notFound, `the repository has no ${which}`, `see: aether app backup list ${name}`);
+  }
+  return found;
+}
+
+/** Another application's data is taken only if a person names its backup. */
+export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
+  const whole = backups.filter(({ missing }) => missing.length === 0);
+  if (named !== undefined) return whole.find(({ id }) => id === named);
+  return whole.findLast(({ at, madeFor }) => at <= until && madeFor === undefined);
+}
