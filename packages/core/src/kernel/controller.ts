@@ -13,6 +13,8 @@ export interface Wakeup {
   readonly due: readonly Due[];
   /** Any row may have changed: check all of them. */
   readonly sweep: boolean;
+  /** The sweep is only the periodic one: `changed` is complete, and no other row should need work. */
+  readonly isAudit?: boolean;
   /** The runner gives it. Without it, each pass reviews all subjects. */
   readonly subscriptions?: Subscriptions;
 }
@@ -29,6 +31,7 @@ export interface Controller {
 export interface Subscriptions {
   followChanges(noun: string): void;
   followDueTimes(noun: string): void;
+  skipSweepsFor(noun: string): void;
   takeSubjects(tables: readonly Table<never>[]): Subjects;
 }
 
@@ -50,7 +53,7 @@ export function reviewEach<T>(
   return subjects.outdated.flatMap((id) => subjects.review(id, () => review(id)));
 }
 
-/** For a controller that chooses the time of each review itself. Call it once in a pass for the same tables. The ids are sorted. */
+/** For a controller that chooses the time of each review itself. A second call in a pass for the same tables throws. The ids are sorted. */
 export function subjectsOf(world: World, wakeup: Wakeup, tables: readonly Table<never>[]): Subjects {
   const subjects: Subjects = wakeup.subscriptions?.takeSubjects(tables) ?? {
     outdated: [...listIds(world, tables), ...tables.flatMap(({ name }) => changedIds(wakeup, name))],
@@ -70,6 +73,11 @@ export function changedIds({ changed, subscriptions }: Wakeup, noun: string): re
   const ids = new Array<string>();
   for (const thing of changed) if (thing.startsWith(prefix)) ids.push(thing.slice(prefix.length));
   return ids.toSorted();
+}
+
+/** For a caller of `changedIds` whose ordinary pass does all that a change of these nouns needs. Such a change still starts a pass. */
+export function skipSweepsFor({ subscriptions }: Wakeup, nouns: Iterable<string>): void {
+  for (const noun of nouns) subscriptions?.skipSweepsFor(noun);
 }
 
 /** Ids of the noun's things whose due time has come, earliest first. */

@@ -5,9 +5,9 @@ import { parseAddress } from "../../kernel/address.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { calleeGroupsOf, type NetworkAddress } from "../../network/address/state.ts";
-import { templateOf } from "../../workloads/placement/decide.ts";
 import { isActive, isServing, placements, workloadOf, type PlacementRow } from "../../workloads/placement/state.ts";
 import { privatePortsOf } from "../../workloads/spec/private-ports.ts";
+import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { servedAddressOf } from "../routing/private-address.ts";
 import type { AddressRow } from "./address.ts";
 import type { EndpointRow } from "./endpoint.ts";
@@ -38,7 +38,7 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
   if (row.workloadType === "job" || !isActive(row) || !isServing(row)) return undefined;
   const { host, ports: bound } = row.report.state;
   const pool = world.get(agents, row.node)?.row.profile.pool;
-  const ports = (templateOf(world, row)?.ports ?? []).flatMap(({ name, protocol }) => {
+  const ports = (declaredTemplateOf(world, row)?.ports ?? []).flatMap(({ name, protocol }) => {
     const port = bound.find((one) => one.name === name)?.port;
     return port === undefined ? [] : { name, protocol, port };
   });
@@ -55,6 +55,12 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
   };
 }
 
+/** Without the plugged disks: to read them would subscribe the controller of endpoints to volumes. */
+function declaredTemplateOf(world: World, { workload, revision }: PlacementRow) {
+  const owner = world.get(workloads, workload)?.row;
+  return owner && templateAt(owner, revision);
+}
+
 function privateFieldsOf(world: World, row: PlacementRow, address: NetworkAddress) {
   const published = listPublished(world, row);
   return {
@@ -67,7 +73,7 @@ function privateFieldsOf(world: World, row: PlacementRow, address: NetworkAddres
 
 function listPublished(world: World, row: PlacementRow): NonNullable<EndpointRow["published"]> {
   const { link, ports = [], published = [] } = row.report?.state ?? {};
-  const template = templateOf(world, row);
+  const template = declaredTemplateOf(world, row);
   if (link !== "host" || template === undefined) return published;
   const closed = privatePortsOf(template, true).map(({ name }) => name);
   return ports.filter(({ name }) => !closed.includes(name));

@@ -1,19 +1,17 @@
 /** The nouns `operation` and `operation-target`. They are in no backup: a restore starts no work on nodes. */
-import { agents } from "../../cluster/agent/state.ts";
-import { fences } from "../../fencing/fence/state.ts";
-import { powers } from "../../fencing/power/state.ts";
-import type { Controller, Wakeup } from "../../kernel/controller.ts";
+import { reviewEach, type Controller, type Wakeup } from "../../kernel/controller.ts";
 import { defineNoun, type Noun } from "../../kernel/noun.ts";
-import { placements } from "../../workloads/placement/state.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import type { World } from "../../kernel/world.ts";
 import { AdvanceOperation, changedNodesMax } from "./commands.ts";
 import { operationBlocked, operationStopped } from "./conditions.ts";
 import { operationRules, targetRules } from "./decide.ts";
 import { operationEvents, targetEvents } from "./events.ts";
+import type { Kind } from "./kind.ts";
+import { continueTarget } from "./move-target.ts";
 import { readOperation, type Catalog } from "./operation.ts";
 import { advance } from "./runner.ts";
 import { serveOperations } from "./show.ts";
-import { evolveOperation, evolveTarget, operations, targets } from "./state.ts";
+import { awaitsNode, evolveOperation, evolveTarget, operations, targets } from "./state.ts";
 import { targetView } from "./view.ts";
 
 export const operationNouns = (catalog: Catalog): readonly Noun[] => [
@@ -39,7 +37,7 @@ const operationController = ({ kinds }: Catalog): Controller => ({
   name: "operations",
   reconcile(world, wakeup, now) {
     const open = world.by(operations, "is", "open");
-    const nodes = open.length === 0 ? undefined : changedNodes(wakeup);
+    const nodes = changedNodes(world, wakeup, kinds, now);
     const moves = open.filter(
       (stored) => advance({ world, operation: readOperation(world, kinds, stored), now, nodes }).events.length > 0,
     );
@@ -50,16 +48,17 @@ const operationController = ({ kinds }: Catalog): Controller => ({
   },
 });
 
-/** A target that waits for its node's receipt (`awaitsNode`) does not depend on these nouns. */
-const unread = [workloads.name, placements.name, fences.name, powers.name];
-
-/** The nodes whose agent or target has changed or is due. Undefined if all targets must be evaluated, as after a change of another noun. */
-function changedNodes({ changed, due, sweep }: Wakeup): readonly string[] | undefined {
-  const nodes = new Set<string>();
-  for (const thing of [...changed, ...due.flatMap(({ noun, id }) => (noun === targets.name ? `${noun}/${id}` : []))]) {
-    const noun = thing.slice(0, thing.indexOf("/"));
-    if (noun === agents.name || noun === targets.name) nodes.add(thing.slice(thing.lastIndexOf("/") + 1));
-    else if (!unread.includes(noun)) return undefined;
-  }
-  return sweep || nodes.size > changedNodesMax ? undefined : [...nodes].toSorted();
+/** The nodes whose target has changed, is due, or has read something that has changed. Undefined if all targets must be evaluated. */
+function changedNodes(world: World, wakeup: Wakeup, kinds: readonly Kind[], now: number): readonly string[] | undefined {
+  if (wakeup.subscriptions === undefined) return undefined;
+  const outdated = reviewEach(world, wakeup, [targets], (id) => {
+    const target = world.get(targets, id)?.row;
+    if (target === undefined) return [];
+    // `advance` skips such a target unless its node is named. This dry run subscribes the target to what its step reads.
+    const stored = target.state === "active" && awaitsNode(target) ? world.get(operations, target.operation) : undefined;
+    if (stored !== undefined) continueTarget({ world, operation: readOperation(world, kinds, stored), now }, target);
+    return [target.node];
+  });
+  const nodes = new Set(outdated);
+  return wakeup.sweep || nodes.size > changedNodesMax ? undefined : [...nodes].toSorted();
 }

@@ -12,6 +12,7 @@ import { byName, type World } from "../../kernel/world.ts";
 import { withNames } from "./named-finding.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import { rankSeverity } from "./streaks.ts";
+import { VerdictAudit, type Verdict } from "./verdict-audit.ts";
 
 /** A condition with `check` is judged from the rows. One without is a fault that each member reports of itself (`#reports`). */
 type KnownCondition = NonNullable<ReturnType<Conditions["get"]>>;
@@ -32,7 +33,8 @@ export class ConditionEvaluator extends RuleEvaluator {
   readonly #nouns: readonly string[];
   readonly #reports: ReadonlyMap<string, MemberFaults>;
   readonly #feed: ChangeFeed;
-  readonly #reads: SubjectReads;
+  readonly #audit = new VerdictAudit();
+  #reads: SubjectReads;
   /** The world that checks read. */
   readonly #recorded: World;
   /** Whether a change has outdated all subjects since the last pass. */
@@ -57,9 +59,7 @@ export class ConditionEvaluator extends RuleEvaluator {
     this.#reports = reports;
     this.#nouns = subjectNouns(condition);
     this.#feed = feed;
-    const mark = (subject: string): void => void (this.covers(subject) && this.#unchecked.add(subject));
-    const all = (): void => void (this.#needsSweep = true);
-    this.#reads = new SubjectReads(feed, this.#nouns.map(byName), { own: mark, reader: mark, all });
+    this.#reads = this.#newReads();
     this.#recorded = recordingWorld(world, () => this.#reads);
   }
 
@@ -76,19 +76,38 @@ export class ConditionEvaluator extends RuleEvaluator {
 
   /** A member reports other faults of itself. */
   reportChanged(member: string, now: number): void {
+    this.#audit.excuse(member);
     this.#queue([member], now);
   }
 
   stop(): void {
+    this.#audit.end();
     this.#reads.stop();
   }
 
   /** Queues every subject, also those whose rows are gone but which still have an alert or a streak. */
   sweep(now: number): void {
     this.#needsSweep = false;
+    this.#audit.end();
     this.#reads.reset();
     const ids = this.#nouns.flatMap((noun) => Array.from(this.world.all(byName(noun)), ({ id }) => id).toSorted());
     this.#queue([...this.firingSubjects(), ...this.streaks.keys(), ...ids], now);
+  }
+
+  /** A sweep that should change no verdict. */
+  audit(now: number): void {
+    if (this.#needsSweep) return this.sweep(now);
+    const marked = new Set(this.#unchecked);
+    const earlierReads = this.#reads;
+    this.#reads = this.#newReads();
+    this.sweep(now);
+    const unmarked = [...this.#unchecked].filter((subject) => !marked.has(subject));
+    this.#audit.begin(unmarked, earlierReads);
+  }
+
+  /** The subjects whose verdict only an audit has changed, since the last call. */
+  takeMissed(): readonly string[] {
+    return this.#audit.missed.splice(0);
   }
 
   /** Queues the firing subjects that this member has no observation of. Another leader may have raised their alerts. */
@@ -114,7 +133,9 @@ export class ConditionEvaluator extends RuleEvaluator {
       this.#unchecked.delete(subject);
       this.#checkOne(subject, now, clusterNow);
     }
-    if (this.#unchecked.size === 0) this.#checkAt = Infinity;
+    if (this.#unchecked.size > 0) return;
+    this.#checkAt = Infinity;
+    this.#audit.end();
   }
 
   protected isGone(subject: string): boolean {
@@ -123,6 +144,15 @@ export class ConditionEvaluator extends RuleEvaluator {
 
   protected override isUnchecked(subject: string): boolean {
     return this.#unchecked.has(subject);
+  }
+
+  #newReads(): SubjectReads {
+    const mark = (subject: string): void => {
+      this.#audit.excuse(subject);
+      if (this.covers(subject)) this.#unchecked.add(subject);
+    };
+    const all = (): void => void (this.#needsSweep = true);
+    return new SubjectReads(this.#feed, this.#nouns.map(byName), { own: mark, reader: mark, all });
   }
 
   #rowOf(subject: string): unknown {
@@ -139,18 +169,22 @@ export class ConditionEvaluator extends RuleEvaluator {
     if (this.#unchecked.size > 0) this.#checkAt = Math.min(this.#checkAt, now + Math.min(delayMsMax, this.rule.forMs / 20));
   }
 
-  #checkOne(subject: string, now: number, clusterNow: number): void {
-    let found: Finding | "unknown" | null;
+  #findOrReportDefect(subject: string, clusterNow: number): Finding | "unknown" | null {
     try {
-      found = this.#find(subject, clusterNow);
+      return this.#find(subject, clusterNow);
     } catch (error) {
       // A defect in one condition must not silence all rules.
       const next = {
         when: "this is a defect in Aether; to go on without the rule",
         command: `aether alerts rule set ${this.rule.name} --off`,
       };
-      found = { summary: `rule ${this.rule.name} cannot evaluate ${subject}: ${String(error)}`, next };
+      return { summary: `rule ${this.rule.name} cannot evaluate ${subject}: ${String(error)}`, next };
     }
+  }
+
+  #checkOne(subject: string, now: number, clusterNow: number): void {
+    const found = this.#findOrReportDefect(subject, clusterNow);
+    this.#audit.record(subject, verdictOf(found), clusterNow, (time) => verdictOf(this.#findOrReportDefect(subject, time)));
     const condition = this.#condition;
     if (found !== null && "check" in condition)
       this.#recheckAt = Math.min(this.#recheckAt, now + (condition.recheckMs ?? Infinity));
@@ -181,4 +215,9 @@ export class ConditionEvaluator extends RuleEvaluator {
     const summary = faults[condition.name];
     return summary === undefined ? null : { summary, next: condition.next(subject), needsPerson: true };
   }
+}
+
+function verdictOf(found: Finding | "unknown" | null): Verdict {
+  if (found === null) return "well";
+  return found === "unknown" ? found : "breach";
 }

@@ -5,7 +5,7 @@
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { clusters } from "../../cluster/cluster/state.ts";
 import { JudgeAlerts } from "../alert/commands.ts";
-import { ruleOf, subjectOf } from "../alert/names.ts";
+import { alertId, ruleOf, subjectOf } from "../alert/names.ts";
 import { alerts, firingAlerts, silences } from "../alert/state.ts";
 import type { MemberFaults } from "../alert-rule/member-faults.ts";
 import { alertRuleTable, listRules, type Conditions, type Rule } from "../alert-rule/rules.ts";
@@ -44,8 +44,12 @@ export class AlertEvaluator {
   }
 
   /** Takes in the rows that changed. With `sweep`, all rows count as changed. The first call must be a sweep. */
-  notice({ changed, sweep }: Pick<Wakeup, "changed" | "sweep">, now: number, clusterNow: number): void {
-    if (sweep) this.#feed.reload();
+  notice(
+    { changed, sweep, isAudit = false }: Pick<Wakeup, "changed" | "sweep" | "isAudit">,
+    now: number,
+    clusterNow: number,
+  ): void {
+    if (sweep && !isAudit) this.#feed.reload();
     const things = new Array<readonly [noun: string, id: string]>();
     for (const thing of changed) {
       const slash = thing.indexOf("/");
@@ -64,10 +68,18 @@ export class AlertEvaluator {
     for (const [name, evaluator] of this.#evaluators) {
       if (haveSilencesChanged || rulesWithChangedAlerts.has(name)) evaluator.readAlerts(now);
       if (evaluator instanceof SampleEvaluator) continue;
-      if (sweep) evaluator.sweep(now);
+      if (isAudit) evaluator.audit(now);
+      else if (sweep) evaluator.sweep(now);
       if (rulesWithChangedAlerts.has(name)) evaluator.checkFiring(now);
       evaluator.check(now, clusterNow);
     }
+  }
+
+  /** The ids of the alerts whose verdict only a periodic sweep has changed, since the last call. */
+  takeMissed(): readonly string[] {
+    return [...this.#evaluators].flatMap(([rule, evaluator]) =>
+      evaluator instanceof ConditionEvaluator ? evaluator.takeMissed().map((subject) => alertId(rule, subject)) : [],
+    );
   }
 
   /** Takes a round of telemetry: the newest sample of each node. */

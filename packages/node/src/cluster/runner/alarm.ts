@@ -19,6 +19,11 @@ export class Alarm {
     return this.#cancel !== null;
   }
 
+  /** Its time has come, and it has not rung yet. */
+  get isDue(): boolean {
+    return this.#at <= this.#clock.now();
+  }
+
   /** `Infinity` changes nothing. */
   within(ms: number): void {
     const at = this.#clock.now() + ms;

@@ -20,7 +20,7 @@ export class ControllerReads implements Subscriptions {
   readonly #ofPasses: PassReads;
   /** By the names of the subjects' tables. */
   readonly #queues = new Map<string, SubjectQueue>();
-  /** The nouns whose changes the controller has asked for. */
+  /** The nouns whose changes the controller has asked for, or needs no sweep for. */
   readonly #followed = new Set<string>();
   /** The subjects that the present pass has got, and those of passes that have failed. */
   readonly #taken = new Map<SubjectQueue, readonly string[]>();
@@ -52,9 +52,14 @@ export class ControllerReads implements Subscriptions {
     this.#ofPasses.readTable(byName(noun), 0);
   }
 
+  skipSweepsFor(noun: string): void {
+    this.#followed.add(noun);
+  }
+
   takeSubjects(tables: readonly Table<never>[]): Subjects {
     const key = tables.map(({ name }) => name).join();
     const queue = this.#queues.get(key) ?? new SubjectQueue(tables, this.#ports);
+    if (this.#taken.has(queue)) throw new Error(`the subjects of ${key} were taken twice in one pass; join the two reviews`);
     this.#queues.set(key, queue);
     const outdated = queue.take();
     this.#taken.set(queue, outdated);
@@ -70,10 +75,10 @@ export class ControllerReads implements Subscriptions {
 
   /**
    * How soon the controller needs a sweep, after a pass for changes of these nouns; Infinity if it needs none. One that finds its work by
-   * `changedIds` alone has overlooked the nouns that it does not ask for.
+   * `changedIds` has overlooked the nouns that it reads outside a subject and does not ask for.
    */
   sweepInMs(changedNouns: ReadonlySet<string>): number {
-    const goesByChanges = this.#followed.size > 0 && this.#queues.size === 0;
+    const goesByChanges = this.#followed.size > 0;
     if (!goesByChanges || [...changedNouns].every((noun) => this.#followed.has(noun))) return Infinity;
     const rows = this.#ofPasses.cost - this.#lastSweep.cost;
     const gapMs = Math.min(sweepGapMs.max, Math.max(sweepGapMs.min, rows * sweepGapMs.perRow));

@@ -13,6 +13,8 @@ export interface NodeController {
   readonly runsOn?: "leader" | "member";
   /** Least time from the start of one pass to the next. Default: none. */
   readonly gapMs?: number;
+  /** It knows which work only a periodic sweep has found, and calls `noteWork` for just that. Its commands are not counted. */
+  readonly auditsItself?: boolean;
   /** Told of this member's role at the runner's start and at each change, also while the controller is not started. */
   onRole?(role: Role): void;
   /** Keep the controller's memory in what this returns: it is dropped with the leadership. Must not throw. */
@@ -33,6 +35,8 @@ export interface ControllerContext {
   readonly isActive: () => boolean;
   /** Asks for a pass, because of an observation. */
   readonly wake: () => void;
+  /** Asks for a pass that does the rest of this one's work. Unlike after `wake`, what it finds still counts as found by a sweep. */
+  readonly continuePass?: () => void;
   /** Asks for one pass within `ms`. Only the earliest request is kept, so ask in every pass. */
   readonly wakeIn: (ms: number) => void;
   /** For a controller that needs the answer, and deals with a refusal itself. Only a leader's store accepts it. */

@@ -6,7 +6,7 @@ import { byName, type Table, type World } from "@aether/core/internal/kernel/wor
 import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
 import { describe, expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
-import { fromPure } from "./controller.ts";
+import { fromPure, type NodeController } from "./controller.ts";
 import { Runner, sweepEveryMs } from "./runner.ts";
 import { ManualStore } from "./testing/manual-store.ts";
 
@@ -30,6 +30,7 @@ class House {
   readonly timers = makeManualClock(0);
   readonly submitted = new Array<string>();
   readonly foundBySweeps = new Array<string>();
+  readonly errors = new Array<string>();
   isRefusing = false;
   readonly store = new ManualStore(this.world, ({ id }, done) => {
     this.submitted.push(id);
@@ -37,10 +38,14 @@ class House {
     else done({ ok: true, index: 1, version: 1, changed: true, replayed: false });
   });
 
-  async start(reconcile: Controller["reconcile"]): Promise<this> {
+  start(reconcile: Controller["reconcile"]): Promise<this> {
+    return this.run(fromPure({ name: "opener", reconcile }));
+  }
+
+  async run(controller: NodeController): Promise<this> {
     for (const id of ["front", "back"]) this.write(doors, id, {});
     this.write(keys, "old", { lock: "front-lock" });
-    void new Runner([fromPure({ name: "opener", reconcile })], {
+    void new Runner([controller], {
       node: "n1",
       store: this.store,
       timers: this.timers,
@@ -49,7 +54,8 @@ class House {
         () => undefined,
         () => new Date(0),
       ),
-      onSweepFoundWork: (controller) => this.foundBySweeps.push(controller),
+      onSweepFoundWork: (name) => this.foundBySweeps.push(name),
+      onError: (error) => this.errors.push(String(error)),
     });
     await this.wait(5_000);
     return this;
@@ -199,4 +205,60 @@ it("a periodic sweep is counted once if it finds work that no wake-up has found"
   expect(house.foundBySweeps).toEqual([]);
   await house.wait(sweepEveryMs);
   expect(house.foundBySweeps).toEqual(["opener"]);
+});
+
+it.each([
+  ["continuePass", ["opener"]],
+  ["wake", []],
+] as const)("work in the pass that a sweep asks for with %s is counted for %j", async (method, counted) => {
+  const house = await new House().run({
+    name: "opener",
+    start: (context) => ({
+      reconcile({ sweep }) {
+        if (sweep) context[method]?.();
+        return sweep ? [] : [open("front")];
+      },
+    }),
+  });
+  expect(await house.wait(sweepEveryMs)).toEqual(["front"]);
+  expect(house.foundBySweeps).toEqual(counted);
+});
+
+it("the work of a timer that is due together with the sweep is not counted", async () => {
+  const house = await new House().run({
+    name: "opener",
+    start: ({ wakeIn }) => ({
+      reconcile(_wakeup, now) {
+        if (now >= sweepEveryMs) return [open("front")];
+        wakeIn(sweepEveryMs - now);
+        return [];
+      },
+    }),
+  });
+  expect(await house.wait(sweepEveryMs)).toContain("front");
+  expect(house.foundBySweeps).toEqual([]);
+});
+
+it("a routine change is not listed", async () => {
+  const house = await new House().start((world, wakeup) => {
+    world.all(keys);
+    return changedIds(wakeup, keys.name).map(open);
+  });
+  expect(await house.change(keys, "old", { lock: "front-lock", isPolished: true })).toEqual([]);
+  expect(await house.change(keys, "old", undefined)).toEqual(["old"]);
+});
+
+it("a controller with subjects and listed changes is swept for what else it reads", async () => {
+  const house = await new House().start((world, wakeup) => {
+    world.all(keys);
+    changedIds(wakeup, doors.name);
+    return reviewEach(world, wakeup, [doors], (door) => [open(door)]);
+  });
+  await house.change(keys, "old", undefined);
+  expect(await house.wait(1)).toEqual(["back", "front"]);
+});
+
+it("a second review of the same tables in one pass is an error", async () => {
+  const house = await new House().start((world, wakeup) => [1, 2].flatMap(() => reviewEach(world, wakeup, [doors], () => [])));
+  expect(house.errors[0]).toContain("the subjects of door were taken twice");
 });

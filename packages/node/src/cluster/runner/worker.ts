@@ -39,6 +39,8 @@ class Backlog {
   /** The nouns with a change that is not routine. */
   readonly nouns = new Set<string>();
   sweep = false;
+  /** The periodic sweep is due. */
+  audit = false;
 
   add(thing: string): void {
     if (this.changed.size < changedMax) this.changed.add(thing);
@@ -46,7 +48,7 @@ class Backlog {
   }
 
   merge(other: Backlog): void {
-    this.sweep ||= other.sweep;
+    this.sweep ||= other.sweep || other.audit;
     for (const noun of other.nouns) this.nouns.add(noun);
     for (const thing of other.changed) this.add(thing);
   }
@@ -76,7 +78,7 @@ export class Worker {
   /** The earliest time of the next pass, by the controller's `gapMs` or the back-off after an error. */
   #notBefore = -Infinity;
   #active = true;
-  /** The periodic sweep has found the controller idle, its pass has not ended, and nothing else has woken the controller since. */
+  /** The periodic sweep has found the controller idle, its passes have not ended, and nothing else has woken the controller since. */
   #isAudited = false;
   #hasReportedAudit = false;
 
@@ -108,9 +110,10 @@ export class Worker {
       isActive: () => this.#active,
       wake,
       wakeIn,
+      continuePass: () => this.#schedulePass(),
       submit: (command) => this.#submit(command),
       noteWork: (work) => {
-        if (this.#isAudited) this.#reportWork(work);
+        if (this.#isAudited || controller.auditsItself === true) this.#reportWork(work);
       },
     });
     this.sweep();
@@ -128,8 +131,9 @@ export class Worker {
   /** A sweep that should find no work. If the controller has work pending, it is an ordinary sweep. */
   audit(): void {
     const hasWork = this.#busy || this.#failed !== null || this.#alarms.sweep.isSet || this.#reads.hasWaitingSubjects;
-    this.sweep();
-    this.#isAudited = !hasWork;
+    this.#backlog.audit = true;
+    this.#schedulePass();
+    this.#isAudited = !hasWork && this.controller.auditsItself !== true;
     this.#hasReportedAudit = false;
   }
 
@@ -139,8 +143,12 @@ export class Worker {
   }
 
   wake(): void {
-    this.#woken = true;
     this.#isAudited = false;
+    this.#schedulePass();
+  }
+
+  #schedulePass(): void {
+    this.#woken = true;
     if (this.#busy || !this.#active) return;
     this.#busy = true;
     const waitMs = this.#notBefore - this.#parts.timers.now();
@@ -162,6 +170,8 @@ export class Worker {
   }
 
   #onChange(noun: string, { thing, isRoutine }: Change): void {
+    // A controller with `watches` is promised every change of those nouns.
+    if (isRoutine && this.controller.watches === undefined) return this.wake();
     if (this.#isNamedInWakeups(noun)) this.#backlog.add(thing);
     if (!isRoutine) this.#backlog.nouns.add(noun);
     this.wake();
@@ -174,12 +184,15 @@ export class Worker {
     this.#backlog = new Backlog();
     this.#woken = false;
     this.#notBefore = timers.now() + (this.controller.gapMs ?? 0);
-    this.#reads.beginPass(backlog.sweep);
-    if (backlog.sweep) this.#alarms.sweep.clear();
+    // The pass will do the work of the controller's own timer, which nobody has missed.
+    if (this.#alarms.asked.isDue) this.#isAudited = false;
+    const isSweep = backlog.sweep || backlog.audit;
+    this.#reads.beginPass(isSweep);
+    if (isSweep) this.#alarms.sweep.clear();
     try {
       const now = clock.now();
       const commands = await this.#reconciler.reconcile(this.#wakeupFor(backlog, now), now);
-      if (!backlog.sweep && this.#active) this.#alarms.sweep.within(this.#reads.sweepInMs(backlog.nouns));
+      if (!isSweep && this.#active) this.#alarms.sweep.within(this.#reads.sweepInMs(backlog.nouns));
       if (commands.length > 0 && !(await this.#submitAll(commands))) this.#keepForRetry(backlog);
       else if (this.#failed === null) this.#backOff.done();
     } catch (error) {
@@ -189,13 +202,13 @@ export class Worker {
       this.#notBefore = Math.max(this.#notBefore, this.#backOff.until);
     }
     this.#busy = false;
-    this.#isAudited = false;
-    if (this.#woken) this.wake();
+    if (this.#woken) this.#schedulePass();
+    else this.#isAudited = false;
   }
 
-  #wakeupFor({ changed, sweep }: Backlog, now: number): Wakeup {
+  #wakeupFor({ changed, sweep, audit }: Backlog, now: number): Wakeup {
     const due = this.#parts.store.world.due(now).filter(({ noun }) => this.#isNamedInWakeups(noun));
-    return { changed, sweep, due, subscriptions: this.#reads };
+    return { changed, sweep: sweep || audit, ...(audit && !sweep && { isAudit: true }), due, subscriptions: this.#reads };
   }
 
   #isNamedInWakeups(noun: string): boolean {

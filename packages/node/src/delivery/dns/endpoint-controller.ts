@@ -9,9 +9,9 @@ import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { changedIds, skipSweepsFor, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { networkAddresses } from "@aether/core/internal/network/address/state";
-import { listPeers } from "@aether/core/internal/network/node/state";
+import { listPeers, networkNodes } from "@aether/core/internal/network/node/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
@@ -110,6 +110,8 @@ class EndpointReconciler {
   }
 
   #follow(wakeup: Wakeup): void {
+    // Each round reads the peers of a silent node again.
+    skipSweepsFor(wakeup, [networkNodes.name]);
     for (const id of changedIds(wakeup, placements.name)) this.#readPlacement(id, true);
     for (const address of changedIds(wakeup, networkAddresses.name)) {
       const placement = this.#context.world.get(networkAddresses, address)?.row.placement;
@@ -131,9 +133,10 @@ class EndpointReconciler {
   }
 
   #readSome(): void {
+    const { wake, continuePass = wake } = this.#context;
     let left = this.#passMax;
     for (const id of this.#unread) {
-      if (left-- === 0) return this.#context.wake();
+      if (left-- === 0) return continuePass();
       this.#unread.delete(id);
       this.#readPlacement(id, false);
     }

@@ -24,7 +24,8 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
     name: "alerts",
     runsOn: "member",
     gapMs: 500,
-    start({ world, wake, wakeIn }) {
+    auditsItself: true,
+    start({ world, wake, wakeIn, noteWork }) {
       const evaluator = new AlertEvaluator(world, conditions);
       shared.wake = wake;
       const stops = [
@@ -38,6 +39,8 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
         reconcile(wakeup, clusterNow) {
           const now = timers.now();
           evaluator.notice(wakeup, now, clusterNow);
+          const [missed] = evaluator.takeMissed();
+          if (missed !== undefined && shared.isLeading) noteWork?.(`the verdict of ${missed}`);
           const cluster = theCluster(world)?.row;
           const mayWrite = shared.isLeading && cluster?.state === "ready" && levelSupports(cluster.featureLevel, "alerts");
           const commands = mayWrite ? evaluator.commands(now) : [];

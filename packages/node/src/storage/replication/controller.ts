@@ -5,13 +5,12 @@
 import { agents, agentSupports } from "@aether/core/internal/cluster/agent/state";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { fences } from "@aether/core/internal/fencing/fence/state";
 import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { reviewEach, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { isResponding, estimateLossMs, userOfVolume } from "@aether/core/internal/storage/failover/volume-failover";
-import { workloadOfVolume, volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
+import { workloadOfVolume } from "@aether/core/internal/workloads/placement/volume-users";
 import { diskSetOf } from "@aether/core/internal/storage/failover/disk-set";
 import { findRival } from "@aether/core/internal/storage/failover/volume-rival";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -19,7 +18,6 @@ import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/int
 import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Replication } from "@aether/core/internal/workloads/spec/spec";
-import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { replicationOf, reviewReplica, specOfVolume } from "@aether/core/internal/storage/volume/replicas";
 import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";
 import { reasonOf } from "../../agent/workloads/tasks/record.ts";
@@ -72,21 +70,17 @@ class Replicas implements Reconciler {
 
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {
     const world = this.#world;
-    const named = wakeup.sweep
-      ? [...world.all(volumes)]
-      : changedIds(wakeup, workloads.name).flatMap((id) => volumesOfWorkload(world, id));
-    for (const id of [...named.map((each) => each.id), ...changedIds(wakeup, volumes.name)])
+    for (const id of reviewEach(world, wakeup, [volumes], (each) => (this.#hasOrWantsReplica(each) ? [each] : [])))
       this.#watched.set(id, this.#watched.get(id) ?? null);
     for (const [id, { index, until, ending }] of this.#steps)
       if (world.get(volumes, id)?.row.index !== index || now > until) ending.abort();
     if (!isSettled(world)) return [];
-    const nodes = this.#watched.size === 0 ? [] : [...changedIds(wakeup, agents.name), ...changedIds(wakeup, fences.name)];
-    const haveNodesChanged = nodes.filter((name) => this.#candidates.refresh(name)).length > 0;
+    const haveNodesChanged = this.#watched.size > 0 && this.#refreshNodes(wakeup);
     const commands: Command[] = [];
     for (const id of this.#watched.keys()) {
       const volume = world.get(volumes, id);
       const replication = replicationOf(world, id);
-      if (volume?.row.wanted !== "kept" || (replication === undefined && volume.row.replica === null)) this.#watched.delete(id);
+      if (volume === undefined || !this.#hasOrWantsReplica(id)) this.#watched.delete(id);
       else if (reviewReplica(world, volume, now) !== null) commands.push(ReviewReplica.of(id, {}));
       else if (replication !== undefined && !this.#steps.has(id)) {
         // A changed node may now take the replica, so the pause after earlier failures is dropped.
@@ -101,6 +95,16 @@ class Replicas implements Reconciler {
 
   stop(): void {
     for (const { ending } of this.#steps.values()) ending.abort();
+  }
+
+  #hasOrWantsReplica(id: string): boolean {
+    const row = this.#world.get(volumes, id)?.row;
+    return row?.wanted === "kept" && (row.replica !== null || replicationOf(this.#world, id) !== undefined);
+  }
+
+  /** Whether a node has changed in a way that matters to replicas. */
+  #refreshNodes(wakeup: Wakeup): boolean {
+    return reviewEach(this.#world, wakeup, [agents], (name) => [this.#candidates.refresh(name)]).includes(true);
   }
 
   /**

@@ -12,15 +12,19 @@ import { auctions } from "@aether/core/internal/workloads/auction/state";
 import { nodeClasses } from "@aether/core/internal/metal/objects/state";
 import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, reviewEach, subjectsOf, type Subjects, type Wakeup } from "@aether/core/internal/kernel/controller";
+import {
+  changedIds,
+  reviewEach,
+  skipSweepsFor,
+  subjectsOf,
+  type Subjects,
+  type Wakeup,
+} from "@aether/core/internal/kernel/controller";
 import type { Table, World } from "@aether/core/internal/kernel/world";
 import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
-import { pools } from "@aether/core/internal/workloads/pool/state";
 import { requestMigration } from "@aether/core/internal/scheduling/mobility/migratable";
 import { planWorkload } from "@aether/core/internal/scheduling/plan/plan";
-import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
-import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -54,6 +58,10 @@ const holdingMax = 8;
 /** A plan reads all of a workload's instances, so a large one is not planned for each receipt. */
 const largeInstances = 100;
 const pauseMsPerInstance = 0.1;
+/** The scheduler looks at each change of these nouns. A change of any other noun that it has read repeats the queued auctions. */
+const inspectedNouns = new Set(
+  [workloads, auctions, agents, placements, successors, migrations, volumeMigrations, volumeJobs].map(({ name }) => name),
+);
 
 export const workloadController = (ports: SchedulerPorts): NodeController => ({
   name: "workloads",
@@ -129,9 +137,12 @@ class Scheduler implements Reconciler {
       changed(migrations).some((id) => !isOpen(world.get(migrations, id)?.row ?? { phase: "aborted" })) ||
       rowsOf(volumeMigrations).some(({ phase }) => phase === "aborted" || phase === "discarding") ||
       rowsOf(volumeJobs).some(({ task, endedAt }) => task.kind === "drill" && endedAt !== null);
-    const hasOtherTerms = [volumes, pools, nodeClasses, tenants, secrets, secretStores].some(
-      (table) => changed(table).length > 0,
-    );
+    // Only the rule that picks the winners reads these. A noun that is missing here waits for the queue's timer.
+    for (const { name } of [volumes, nodeClasses, tenants]) wakeup.subscriptions?.followChanges(name);
+    const changedNouns = new Set(Array.from(wakeup.changed, (thing) => thing.slice(0, thing.indexOf("/"))));
+    // What is read outside a plan is read again by each pass or each auction.
+    skipSweepsFor(wakeup, changedNouns);
+    const hasOtherTerms = [...changedNouns].some((noun) => !inspectedNouns.has(noun));
     if (hasFreedRoom || hasOtherTerms) this.#queue.capacityChanged();
   }
 
@@ -166,9 +177,10 @@ class Scheduler implements Reconciler {
       if (until <= time) this.#paused.delete(name);
       else this.#context.wakeIn(until - time);
     }
+    const { wake, continuePass = wake } = this.#context;
     let planned = 0;
     for (const name of this.#dirty) {
-      if (planned >= plannedMax) return this.#context.wake();
+      if (planned >= plannedMax) return continuePass();
       if (this.#reconciling.has(name) || this.#paused.has(name)) continue;
       this.#dirty.delete(name);
       this.#blocked.delete(name);
@@ -218,7 +230,8 @@ class Scheduler implements Reconciler {
 
   /** Holds the auctions that are due: asks the nodes for bids, submits their answers, and tells the queue what came of each. */
   async #holdBatch(): Promise<void> {
-    this.#context.noteWork?.("an auction");
+    const isRetryByTimer = this.#queue.nextDue() > -Infinity;
+    if (!isRetryByTimer) this.#context.noteWork?.("an auction");
     this.#nextBatchAt = Infinity;
     const announcement = new BatchAnnouncement(this.#world, this.#candidates);
     const entries = new Array<Entry>();

@@ -2,7 +2,7 @@
 import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { changedIds, skipSweepsFor, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { secretStores, storeFor } from "@aether/core/internal/workloads/secret-store/state";
 import { RecordSecretStoreOutage } from "@aether/core/internal/workloads/secret-store-outage/commands";
@@ -55,6 +55,8 @@ class VersionCheck implements Reconciler {
 
   reconcile(wakeup: Wakeup): readonly Command[] {
     const { world } = this.#context;
+    // These rows only record what the checks have found.
+    skipSweepsFor(wakeup, [secretVersions.name, secretStoreOutages.name]);
     if (changedIds(wakeup, secretStores.name).length > 0) this.#queues.clear();
     for (const path of pathsToEnter(world, wakeup)) this.#enter(path);
     for (const [name, queue] of this.#queues) {
