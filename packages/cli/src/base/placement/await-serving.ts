@@ -30,6 +30,17 @@ export async function readOutages(api: Api, volume?: string): Promise<readonly O
   return (await allItems(api, outagesRoute, { where: { volume } })).items;
 }
 
+/** The outages that a restore of these volumes of one application cannot end. */
+export async function readUnrelatedOutages(api: Api, volumes: readonly string[]): Promise<readonly Outage[]> {
+  let unrelated: readonly Outage[] | undefined;
+  for (const volume of volumes) {
+    const others = (await readOutages(api, volume)).filter(({ needsVolume }) => needsVolume === false);
+    unrelated = (unrelated ?? others).filter(({ id }) => others.some((other) => other.id === id));
+    if (unrelated.length === 0) break;
+  }
+  return unrelated ?? [];
+}
+
 /** Resolves with what is still down. It only warns of that, because the restore itself is done, and a script must not repeat it. */
 export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<readonly Outage[]> {
   const progress = follow(shell);

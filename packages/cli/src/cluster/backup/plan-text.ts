@@ -101,6 +101,25 @@ function formatRevertedSecret({ name, removed, usedBy, heldBy }: RevertedSecret)
   return printable(parts.join("; "));
 }
 
+/**
+ * A restore starts no service or instance that a person has stopped since the backup. The members list that difference all the same, because
+ * the fields are part of a digest that different releases compare.
+ */
+export function withStopsKept(plan: ShownPlan): ShownPlan {
+  const things = plan.things.map((thing) =>
+    thing.noun === ("app-service" satisfies NounName) ? { ...thing, fields: thing.fields.flatMap(keepStop) } : thing,
+  );
+  return { ...plan, things };
+}
+
+function keepStop(change: ShownField): readonly ShownField[] {
+  const { field, from, to = [] } = change;
+  if (field === "stopped" && from === true) return [];
+  if (field !== "stoppedSlots" || !Array.isArray(from) || !Array.isArray(to)) return [change];
+  const slots = new Set<unknown>([from, to].flat());
+  return slots.size === from.length ? [] : [{ field, from, to: [...slots] }];
+}
+
 const moreLine = (count: number): string => (count <= 0 ? "" : `… and ${count} more (-o json shows up to 10,000)\n`);
 
 /** "1 created, 2 changed, 14 unchanged"; what is alike in two commits is not counted. */

@@ -23,7 +23,7 @@ import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
 import { listLooseEnds, renderLooseEnds } from "../../base/repository/not-restored.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
-import { isEmpty, renderPlan } from "./plan-text.ts";
+import { isEmpty, renderPlan, withStopsKept } from "./plan-text.ts";
 import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
 
@@ -61,20 +61,18 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     source = plan.source.commit === undefined ? { atIndex: plan.source.index } : { commit: plan.source.commit };
     const json = call.output === "json";
     if (call.switched("dry-run")) {
-      shell.out(
-        json ? `${JSON.stringify(plan)}\n` : `${formatHeading(plan)}${renderPlan(plan, shell.paint)}nothing was changed\n`,
-      );
+      shell.out(json ? `${JSON.stringify(plan)}\n` : `${formatPlan(plan, shell)}nothing was changed\n`);
       return exit.done;
     }
     if (isEmpty(plan)) {
       const nothing = { restore: "", index: plan.index, before: plan.index, things: 0, kept: plan.kept, source: plan.source };
       const notBack = listLooseEnds(plan);
-      const text = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}nothing to do\n${renderLooseEnds(notBack, contextFlag(call))}`;
+      const text = `${formatPlan(plan, shell)}nothing to do\n${renderLooseEnds(notBack, contextFlag(call))}`;
       shell.out(json ? `${JSON.stringify({ ...nothing, ...(notBack.length > 0 && { notBack }) })}\n` : text);
       if (!call.switched("detach")) await awaitServing(connection.api, shell, { withinMs: 0 });
       return exit.done;
     }
-    const shown = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}`;
+    const shown = formatPlan(plan, shell);
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
@@ -170,3 +168,5 @@ function doneText(plan: RestorePlan, done: RestoreAnswer, notBack: readonly Loos
     `undo: aether backup restore --at-index ${done.before}${only.join("")}${same}\n`
   );
 }
+
+const formatPlan = (plan: RestorePlan, { paint }: Shell): string => formatHeading(plan) + renderPlan(withStopsKept(plan), paint);

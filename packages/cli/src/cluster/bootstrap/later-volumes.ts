@@ -10,6 +10,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { services } from "@aether/core/internal/delivery/application/state";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
+import type { Outcome } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -79,21 +80,27 @@ async function releaseVolume(api: Api, id: string): Promise<readonly LooseEnd[]>
   // An earlier run has given the volume up, or a person has restored it.
   const isHeld = async () => (await readVolume(api, id))?.node === placeholderNode;
   if (!(await isHeld())) return [];
-  const backups = await orNull(countBackups(api, id));
-  if (backups === 0) {
-    if (await isHeld()) await clientOf(api).workloads.deleteVolume(id, once({}));
-    return [];
-  }
+  const ends = adviseOnHeldVolume(id, await orNull(readRepository(api, id)));
+  if (ends.length === 0 && (await isHeld())) await clientOf(api).workloads.deleteVolume(id, once({}));
+  return ends;
+}
+
+/** Empty only if the volume certainly has no backup. */
+export function adviseOnHeldVolume(id: string, listed: Outcome | null): readonly LooseEnd[] {
   const restore = { what: `the data that volume ${id} got after this backup`, command: `aether volume restore ${id}` };
-  if (backups !== null) return [restore];
-  return [
-    restore,
-    { what: `no node has read the repository of ${id}; if it has no backup, start empty`, command: `aether volume remove ${id}` },
-  ];
+  const restoreOrRemove = (doubt: string) => [restore, { what: `${doubt}, start empty`, command: `aether volume remove ${id}` }];
+  if (listed?.backups === undefined) return restoreOrRemove(`no node has read the repository of ${id}; if it has no backup`);
+  if (listed.backups.length > 0) return [restore];
+  // Its folder may not be mounted or copied yet.
+  if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${id} is missing; if there never was one`);
+  // The application may have been renamed after the cluster's backup.
+  if ((listed.foreign ?? []).length > 0)
+    return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
+  return [];
 }
 
 /** Null if the job has failed, or no node can take it. */
-async function countBackups(api: Api, volume: string): Promise<number | null> {
+async function readRepository(api: Api, volume: string): Promise<Outcome | null> {
   const job = await requestJob(api, volume, { kind: "list", from: volume });
   const listed = await orNull(
     waitFor({ what: `job ${job} has ended`, withinMs: listingMs, everyMs: 500 }, async () => {
@@ -102,5 +109,5 @@ async function countBackups(api: Api, volume: string): Promise<number | null> {
     }),
   );
   if (listed === null) await clientOf(api).volumeBackups.cancel(job, once({}));
-  return listed?.state === "succeeded" ? (listed.outcome.backups?.length ?? null) : null;
+  return listed?.state === "succeeded" ? listed.outcome : null;
 }

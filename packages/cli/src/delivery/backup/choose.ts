@@ -3,6 +3,7 @@ import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/s
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { newerForeignText } from "../../storage/volume/backup-text.ts";
 import { refreshSets, refreshUnfilled, type Target } from "./target.ts";
 
 export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {
@@ -23,6 +24,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
         : `backup ${printable(named.slice(0, 70))} of ${name}`;
     throw new Failure(exit.notFound, `the repository has no ${which}`, `see: aether app backup list ${name}`);
   }
+  if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;
 }
 

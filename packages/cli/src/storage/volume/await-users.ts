@@ -2,7 +2,7 @@
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { awaitServing } from "../../base/placement/await-serving.ts";
+import { awaitServing, readUnrelatedOutages } from "../../base/placement/await-serving.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -21,9 +21,10 @@ export async function prepareWait(session: Session, volumes: readonly string[]):
   for (const id of volumes) {
     for (const user of await listReadyUsers(api, await readVolume(api, id))) users.set(user.name, user);
   }
+  const before = (await orNull(readUnrelatedOutages(api, volumes))) ?? [];
   const withoutOutages = () => awaitUsers(session, [...users.values()]);
   return async () => {
-    await awaitServing(api, shell, { volume: volumes[0], withinMs: call.duration("timeout"), withoutOutages });
+    await awaitServing(api, shell, { volume: volumes[0], before, withinMs: call.duration("timeout"), withoutOutages });
   };
 }
 

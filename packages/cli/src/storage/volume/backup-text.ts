@@ -19,16 +19,38 @@ export function holdsText({ consistency, madeFor, isOwnerUnknown }: Backup): str
   const moment = consistencyText[consistency];
   if (isOwnerUnknown === true) return `${moment}, owner not recorded`;
   if (madeFor === undefined) return moment;
-  return `${moment}, of ${madeFor === "" ? "a workload outside any application" : `the application ${printable(madeFor)}`}`;
+  return `${moment}, of ${ownerText(madeFor)}`;
 }
 
 export const describeSnapshot = ({ consistency, keptUntil }: Snapshot): string =>
   keptUntil === undefined ? consistencyText[consistency] : `replaced data, until ${momentText(keptUntil)}`;
 
+const ownerText = (madeFor: string): string =>
+  madeFor === "" ? "a workload outside any application" : `the application ${printable(madeFor)}`;
+
 /** For the backups of other applications whose volumes had the same id. */
 export function foreignText(foreign: readonly Backup[] = []): string | undefined {
   const newest = foreign.at(-1);
   return newest && `another volume with this id has left backup ${backupText(newest)}; only --backup ${newest.id} restores it`;
+}
+
+/** In a cluster that was rebuilt from before a rename, the application's own newest backups have a name that the cluster does not know. */
+export function newerForeignText(
+  backups: readonly Pick<Backup, "id" | "at" | "madeFor">[],
+  chosenAt: number,
+  until: number,
+): string {
+  const newer = backups.findLast(({ at, madeFor }) => madeFor !== undefined && chosenAt < at && at <= until);
+  if (newer?.madeFor === undefined) return "";
+  return (
+    `warning: backup ${newer.id} of ${momentText(newer.at)} is newer, and was made for ${ownerText(newer.madeFor)}; ` +
+    `if that is this one under another name, add --backup ${newer.id}\n`
+  );
+}
+
+export function omittedJournalsText(plan: RestorePlan | undefined): string {
+  if (plan?.omitsJournals !== true) return "";
+  return "warning: the volume's agent is older than 0.8.0, and restores no journal files; for a database, name its folder\n";
 }
 
 /** What an open job does, or what one has come to. */

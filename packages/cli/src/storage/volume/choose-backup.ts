@@ -3,7 +3,7 @@ import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
 import { checkedVolume, listBackups, readCatalog, type Session } from "./backup-api.ts";
-import { foreignText, backupText, warningsOf } from "./backup-text.ts";
+import { foreignText, backupText, newerForeignText, warningsOf } from "./backup-text.ts";
 
 export interface BackupChoice {
   /** The volume of which it was made. */
@@ -30,7 +30,8 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
     backup,
     what: `${from === id ? "" : `${from}'s `}backup ${text}`,
   });
-  const newestChoice = (backup: Backup): BackupChoice => {
+  const newestChoice = (backup: Backup, foreign: readonly Backup[] = []): BackupChoice => {
+    session.shell.err(newerForeignText(foreign, backup.at, until));
     if (backup.isOwnerUnknown === true)
       session.shell.err(
         `warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`,
@@ -42,10 +43,10 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
   const known = pick(from === id ? catalog.backups : []);
   // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
   if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
-  if (known !== undefined) return newestChoice(known);
+  if (known !== undefined) return newestChoice(known, catalog.foreign);
   const { backups, foreign, others = [] } = await listBackups(session, id, from);
   const found = pick(backups);
-  if (found !== undefined) return newestChoice(found);
+  if (found !== undefined) return newestChoice(found, foreign);
   const hint =
     others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${id}`;
   throw new Failure(

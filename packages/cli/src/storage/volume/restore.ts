@@ -15,7 +15,7 @@ import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
-import { fateText } from "./backup-text.ts";
+import { fateText, omittedJournalsText } from "./backup-text.ts";
 import { prepareWait } from "./await-users.ts";
 
 interface Choice {
@@ -41,7 +41,7 @@ export async function restoreVolume(session: Session): Promise<void> {
   if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, "node" in task ? task.node : undefined)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
-  if (!isPartial(task)) shell.err(formatPlannedSecrets([restorePlan]));
+  shell.err(isPartial(task) ? omittedJournalsText(restorePlan) : formatPlannedSecrets([restorePlan]));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
   const awaitInstances = await prepareWait(session, [id]);

@@ -21,6 +21,11 @@ export function formatRestoredSecrets(outcomes: readonly Outcome[]): string {
 function formatSecret(secret: SecretOutcome): string {
   const { path } = secret;
   if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
+  if (secret.state === "shared")
+    return (
+      `warning: the restored data has another value of the secret ${path}, which stays because another application names it too; ` +
+      `give each application a secret of its own, and restore again\n`
+    );
   if (secret.state === "waiting")
     return (
       `warning: the restored data has another value of the secret ${path}, which stays because ${secret.volume} holds it too; ` +

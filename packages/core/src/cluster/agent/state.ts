@@ -131,6 +131,9 @@ export const agents: Table<
       ...(lacksPortFilter(row) ? ["no-port-filter"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.volumeUsage !== undefined ? ["volume-usage"] : []),
       ...(row.report?.state.hostName === undefined ? [] : [`host-name/${row.report.state.hostName}`]),
+      ...(agentLifecycle(row) === "active" && !row.observeOnly && row.report !== null && row.report.state.hostName === undefined
+        ? ["no-host-name"]
+        : []),
       ...logSinkKeys(row),
       ...routingKeys(row),
     ],

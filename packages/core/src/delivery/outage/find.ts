@@ -14,6 +14,7 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { volumesOfWorkload, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { secrets } from "../../workloads/secret/state.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads, wantsInstances } from "../../workloads/workload/state.ts";
 import { findServiceFailure } from "../application/failure.ts";
@@ -37,6 +38,8 @@ export interface Outage extends Required<Cause> {
   /** As people write it. */
   readonly name: string;
   readonly application: string | null;
+  /** Only in the list for one volume. */
+  readonly needsVolume?: boolean;
 }
 
 /** `id` is that of a service or a workload. A release counts through its service. */
@@ -56,6 +59,17 @@ export function isAffectedBy(world: World, id: string, volume: string): boolean 
   const application = scopeOfVolume(world, volume)?.application;
   if (application === undefined) return workloadsOfVolume(world, volume).includes(id);
   return world.get(services, id)?.row.application === application;
+}
+
+/** Whether the service or workload mounts the volume, or uses a service that needs it. */
+export function needsVolume(world: World, id: string, volume: string): boolean {
+  const needed = new Set([id]);
+  // The loop also visits what it adds.
+  for (const service of needed) {
+    const used = world.by(workloads, "service", service).flatMap(({ row }) => listUsedServices(row.spec.template));
+    for (const other of used) needed.add(other);
+  }
+  return workloadsOfVolume(world, volume).some((user) => needed.has(world.get(workloads, user)?.row.spec.service ?? user));
 }
 
 const starting = (why: string): Cause => ({ why, outlook: "starting" });

@@ -4,7 +4,7 @@ import { route, routeGroup, readers } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { services } from "../application/state.ts";
-import { findOutage, isAffectedBy } from "./find.ts";
+import { findOutage, isAffectedBy, needsVolume } from "./find.ts";
 
 const OutageShown = named(
   "Outage",
@@ -12,6 +12,7 @@ const OutageShown = named(
     id: Schema.String,
     name: Schema.String,
     application: Schema.NullOr(Schema.String),
+    needsVolume: Schema.optionalKey(Schema.Boolean),
     why: Schema.String,
     command: Schema.String,
     outlook: Schema.Literals(["starting", "failing", "lasting", "blocked"]),
@@ -34,7 +35,9 @@ export const outageRoutes = routeGroup("outages", "What should serve, and does n
       show: (_rows, id, { caller, query, now }, world): typeof OutageShown.Type | undefined => {
         const owner = world.get(services, id)?.row ?? world.get(workloads, id)?.row.spec;
         if (!sees(caller, owner?.tenant)) return undefined;
-        return query.volume === undefined || isAffectedBy(world, id, query.volume) ? findOutage(world, id, now) : undefined;
+        if (query.volume === undefined) return findOutage(world, id, now);
+        const outage = isAffectedBy(world, id, query.volume) ? findOutage(world, id, now) : undefined;
+        return outage && { ...outage, needsVolume: needsVolume(world, id, query.volume) };
       },
     },
   }),

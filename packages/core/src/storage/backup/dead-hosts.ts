@@ -3,9 +3,11 @@ import { agents, agentSupports } from "../../cluster/agent/state.ts";
 import { fences, isProven } from "../../fencing/fence/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeJobDeadHostsNamed } from "../job/events.ts";
 import { deadHostsMax } from "../job/limits.ts";
+import type { DeadHost } from "../job/shapes.ts";
 import { usesRepository, type VolumeJob } from "../job/state.ts";
 
 /** Keeps the job's list up to date, so a host that returns is taken off it. Agents report host names only to a cluster that has the feature. */
@@ -15,12 +17,16 @@ export function nameDeadHosts(world: World, { id, row: { order, task } }: Volume
   return isSameJson(hosts, order.deadHosts ?? []) ? [] : [VolumeJobDeadHostsNamed.of(id, { hosts })];
 }
 
-/** A lock names only its host. So a name counts only if every node that has it is off. */
-function listDeadHosts(world: World): readonly string[] {
+/** A lock names only its host. So a name counts only if every node that has it is off. An older agent may have any name. */
+function listDeadHosts(world: World): readonly DeadHost[] {
   const newestFirst = world.by(fences, "state", "proven").toSorted((a, b) => b.row.since - a.row.since);
   const hostNames = new Set(newestFirst.flatMap(({ id }) => world.get(agents, id)?.row.report?.state.hostName ?? []));
-  const isDead = (name: string): boolean => world.by(agents, "has", `host-name/${name}`).every(({ id }) => isOff(world, id));
-  return [...hostNames].filter(isDead).slice(0, deadHostsMax).toSorted();
+  const hosts = [...hostNames].flatMap((name) => {
+    const nodes = [...world.by(agents, "has", `host-name/${name}`), ...world.by(agents, "has", "no-host-name")];
+    if (!nodes.every(({ id }) => isOff(world, id))) return [];
+    return { name, offAt: Math.max(...nodes.map(({ id }) => world.get(fences, id)?.row.proof?.at ?? 0)) };
+  });
+  return hosts.slice(0, deadHostsMax).toSorted((a, b) => byText(a.name, b.name));
 }
 
 /** The end of a lease stops a node's singletons, and its restic may work on. */

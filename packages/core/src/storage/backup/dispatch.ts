@@ -49,7 +49,8 @@ import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
-import { ownerTerms } from "./owner.ts";
+import { isRetentionPaused, ownerTerms } from "./owner.ts";
+import { listJournalEndings } from "../job/journal-files.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -139,6 +140,9 @@ export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): 
 export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
   if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
     return `several paths need an agent of 0.8.0, and that of ${node} is older`;
+  const isDatabase = task.kind === "restore" && listJournalEndings(task.path ?? "", "").length > 0;
+  if (isDatabase && !agentSupports(world, node, "severalPaths"))
+    return `the agent of ${node} is older than 0.8.0, and would leave the present journal beside the database; upgrade it, or restore the folder`;
   if (agentSupports(world, node, "backupTools")) return null;
   const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
   if (!usesExclude && !needsBackupTools(task)) return null;
@@ -209,9 +213,10 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   return VolumeJobOrdered.of(job.id, { terms });
 }
 
-/** The volume's policy, changed where an agent before 0.7.0 would do harm with it. */
+/** The volume's policy, changed where an older agent would do harm with it. */
 function policyFor(world: World, volume: string, task: JobTask, node: string): BackupPolicy {
   const policy = resolveBackupPolicy(world, volume, task);
+  if (task.kind === "verify" && isRetentionPaused(world, volume, node)) return { ...policy, keep: {} };
   if (agentSupports(world, node, "vmBackups")) return policy;
   // It would read the disk's file while the guest writes. With this method it copies the file in a pause, or fails.
   if (task.kind === "backup" && specOfVolume(world, volume)?.template.kind === "vm") return { ...policy, method: "snapshot" };

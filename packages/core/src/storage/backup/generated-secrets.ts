@@ -14,7 +14,7 @@ import type { World } from "../../kernel/world.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
 import { decideSetSecret } from "../../workloads/secret/decide.ts";
 import type { Sealed } from "../../workloads/secret/events.ts";
-import { listGeneratedSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
+import { hasUnrelatedUser, listGeneratedSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
 import { sealedAt, secrets, type SecretRow, findValueBefore, fingerprintOf } from "../../workloads/secret/state.ts";
 import { referencesIn } from "../../workloads/spec/secrets.ts";
 import { entryFor } from "../../workloads/spec/storage.ts";
@@ -24,9 +24,11 @@ import type { Terms } from "../job/events.ts";
 import { carriedSecretsMax } from "../job/limits.ts";
 import type { Outcome, SecretOutcome } from "../job/shapes.ts";
 import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
-import { scopeOfVolume, isCovered } from "./sets/scope.ts";
+import { scopeOfVolume, isCovered, listMembers } from "./sets/scope.ts";
 import { listSnapshots } from "./target.ts";
 import { findEndOfService } from "./set-aside.ts";
+import { lastRotation, runningRotation } from "../../identity/rotation/state.ts";
+import { volumes } from "../volume/state.ts";
 
 interface RestoredSecret {
   readonly outcome: SecretOutcome;
@@ -85,20 +87,38 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   const secret = world.get(secrets, path)?.row;
   if (secret?.sealed == null) return undefined;
   const unknown: RestoredSecret = { outcome: { path, state: "unknown" }, events: [] };
-  const value = findValueOfSnapshot(world, job, secret) ?? reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
-  // The cluster secret may have been rotated during the job, and the members could then not open the value.
-  if (value?.keyId !== secret.sealed.keyId) return unknown;
+  const ofBackup = reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
+  const value = findValueOfSnapshot(world, job, secret) ?? ofBackup;
+  if (value === undefined) return unknown;
+  // The members must be able to open the value. In a cluster that was made from a backup, the row may still have the former cluster's key.
+  const hasPresentKey = value === ofBackup && !overlapsRotation(world, job);
+  if (!hasPresentKey && value.keyId !== secret.sealed.keyId) return unknown;
   const fingerprint = fingerprintOf(value);
   if (fingerprint === fingerprintOf(secret.sealed)) return undefined;
 
-  // No restore can bring back a volume that has no backups, so the secret does not wait for one.
-  const others = listHoldingVolumes(world, path).filter(
-    (id) => !replacedBy(job).includes(id) && (isCovered(world, id) || !isCovered(world, job.volume)),
-  );
-  const volume = others.find((id) => !awaitsValue(world, id, secret, fingerprint));
+  if (hasUnrelatedUser(world, path)) return { outcome: { path, state: "shared" }, events: [] };
+  const volume = listAwaitedVolumes(world, job, path).find((id) => !awaitsValue(world, id, secret, fingerprint));
   if (volume !== undefined) return { outcome: { path, state: "waiting", volume, fingerprint }, events: [] };
   const decision = decideSetSecret(world, path, value);
   return "rejected" in decision ? unknown : { outcome: { path, state: "restored" }, events: decision.events };
+}
+
+function overlapsRotation(world: World, { requested }: VolumeJobRow): boolean {
+  return runningRotation(world) !== undefined || (lastRotation(world)?.since ?? -Infinity) >= requested.at;
+}
+
+/**
+ * The other volumes that must come back before the secret changes. Those of other applications always count. Of the job's own application,
+ * a volume does not count if the application's restore cannot bring it back: it has no backups, or its instance was scaled away.
+ */
+function listAwaitedVolumes(world: World, job: VolumeJobRow, path: string): readonly string[] {
+  const others = listHoldingVolumes(world, path).filter((id) => !replacedBy(job).includes(id));
+  const application = scopeOfVolume(world, job.volume)?.application;
+  if (application === undefined) return others;
+  const { members, leftOut } = listMembers(world, { application });
+  const awaited = new Set([...members.map(({ volume }) => volume), ...(isCovered(world, job.volume) ? [] : leftOut)]);
+  const applicationOf = (id: string) => scopeOfVolume(world, id)?.application ?? world.get(volumes, id)?.row.keptFor;
+  return others.filter((id) => awaited.has(id) || applicationOf(id) !== application);
 }
 
 function findValueOfSnapshot(world: World, { volume, task }: VolumeJobRow, secret: SecretRow): Sealed | undefined {

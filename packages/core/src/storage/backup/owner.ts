@@ -33,6 +33,11 @@ export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: s
   return { owner };
 }
 
+/** An agent before 0.8.0 prunes by the id alone, and so would remove the backups of the id's earlier holders. */
+export function isRetentionPaused(world: World, volume: string, node: string): boolean {
+  return supports(world, "dataOwners") && !agentSupports(world, node, "dataOwners") && ownerNamesOf(world, volume) !== undefined;
+}
+
 /** The other volumes that may have had this one's full name before a rename. */
 function listRenamedVolumes(world: World, application: string, volume: string): readonly string[] {
   const renamed = listRenamedFrom(world, application);

@@ -10,7 +10,7 @@ import { noJob } from "./decide.ts";
 import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showCatalog, showJob } from "./show.ts";
-import { catalogs } from "./state.ts";
+import { catalogOf, catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { listSetAside, listUndos } from "./set-aside.ts";
@@ -48,9 +48,11 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
       const restorePlan = planRestore(world, id);
       const undo = listUndos(world, id).at(-1);
+      const { foreign = [] } = catalogOf(world, id);
       return {
         ...showCatalog(world, id),
         setAside: listSetAside(world, id),
+        ...(foreign.length > 0 && { foreign }),
         ...(undo && { undo }),
         ...(restorePlan && { restorePlan }),
       };

@@ -38,6 +38,8 @@ export const RestorePlan = Schema.Struct({
   whyNotKept: Schema.NullOr(Text),
   /** The data is not kept beside the volume, because its node does not answer. That node sets it aside if it returns. */
   staysOn: Schema.optionalKey(Text),
+  /** The node's agent restores a database's file without its journals. */
+  omitsJournals: Schema.optionalKey(Schema.Literal(true)),
   /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
   excluded: Schema.optionalKey(Schema.Array(Text)),
   /** The generated secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
@@ -67,13 +69,14 @@ export const CatalogShown = named(
     /** Those that have not ended. */
     jobs: Schema.Array(JobShown),
     /**
-     * One line for each of the last snapshot, backup and verification that failed, for dates in the future, and for each scheduled job that
-     * waits for a node.
+     * One line for each of the last snapshot, backup and verification that failed, for dates in the future, for a secret that the last
+     * backup lacks, for paused retention, and for each scheduled job that waits for a node.
      */
     problems: Schema.Array(Text),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),
-    /** These two are not in lists either. */
+    /** These three are not in lists either. `foreign`: the backups of other applications under this id, if there are any. */
+    foreign: Schema.optionalKey(Schema.Array(Backup)),
     setAside: Schema.optionalKey(Schema.Array(SetAside)),
     undo: Schema.optionalKey(Undo),
   }),

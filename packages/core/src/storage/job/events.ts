@@ -7,6 +7,7 @@ import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax } from "./limits.ts";
 import {
+  DeadHost,
   Owner,
   CaptureStep,
   SetId,
@@ -106,7 +107,7 @@ export const VolumeJobDeadHostsNamed = defineEvent({
   type: "VolumeJobDeadHostsNamed",
   v: 1,
   level: levelFor("lockReleases"),
-  fields: { hosts: listOf(text(255), deadHostsMax) },
+  fields: { hosts: listOf(DeadHost, deadHostsMax) },
 });
 export const VolumeJobCancelOrdered = defineEvent({ ...first, type: "VolumeJobCancelOrdered", fields: {} });
 export const VolumeJobEnded = defineEvent({

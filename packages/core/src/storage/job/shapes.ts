@@ -188,12 +188,16 @@ export type CarriedSecret = typeof CarriedSecret.Type;
 
 /** What has become of a generated secret whose present value may not be that of the restored data. */
 export const SecretOutcome = Schema.Union([
-  /** `unknown`: the value of the data is not known, so the secret stays. */
-  Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown"]) }),
+  /** The secret stays if the value of the data is `unknown`, or if it is `shared` with an application that does not use the data. */
+  Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown", "shared"]) }),
   /** The secret stays until `volume` is restored to the value with this fingerprint too. */
   Schema.Struct({ path: SecretPath, state: Schema.Literal("waiting"), volume: VolumeId, fingerprint: text(16) }),
 ]);
 export type SecretOutcome = typeof SecretOutcome.Type;
+
+/** A host that has been off since `offAt` at the latest. */
+export const DeadHost = Schema.Struct({ name: text(255), offAt: Timestamp });
+export type DeadHost = typeof DeadHost.Type;
 
 /** A job can have made something and still have a fault, such as that of its second hook. */
 export const Outcome = Schema.Struct({
@@ -212,6 +216,8 @@ export const Outcome = Schema.Struct({
   backups: optional(listOf(Backup, backupsListedMax)),
   /** Of a list: those of other applications under the same id. Feature level 8. */
   foreign: optional(listOf(Backup, backupsListedMax)),
+  /** Of a list: there is no repository at the location. Feature level 8. */
+  isRepositoryMissing: optional(Schema.Literal(true)),
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),
@@ -221,6 +227,8 @@ export const Outcome = Schema.Struct({
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
   /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
+  /** Of a backup: the generated secrets that the node could not read. Feature level 8. */
+  missingSecrets: optional(listOf(SecretPath, carriedSecretsMax)),
   /** From the node of a restore: the generated secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */
   sealedSecrets: optional(listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), carriedSecretsMax)),
   secrets: optional(listOf(SecretOutcome, carriedSecretsMax)),

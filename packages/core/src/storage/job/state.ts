@@ -4,7 +4,7 @@ import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
 import { isAllDisks } from "./limits.ts";
-import type { CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
+import type { DeadHost, CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
 
 export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
 
@@ -26,7 +26,7 @@ export interface VolumeJobRow {
   readonly node: string | null;
   /** What the node is told to do, from the assignment until the job ends. `index` is the log index of the newest change to the order. */
   readonly order:
-    | (Terms & { readonly index: number; readonly swap: Epoch | null; readonly deadHosts?: readonly string[] })
+    | (Terms & { readonly index: number; readonly swap: Epoch | null; readonly deadHosts?: readonly DeadHost[] })
     | null;
   readonly report: { readonly stamp: Stamp; readonly progress: Progress } | null;
   readonly startedAt: number | null;

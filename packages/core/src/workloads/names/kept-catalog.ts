@@ -2,7 +2,7 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumeBackupsKeptFor } from "../../storage/backup/events.ts";
+import { VolumeBackupsForgotten, VolumeBackupsKeptFor } from "../../storage/backup/events.ts";
 import { catalogOf, catalogs, ownerNamesOf } from "../../storage/backup/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 
@@ -19,7 +19,10 @@ export function reviewCatalogOwner(world: World, id: string): readonly DomainEve
   if (keptFor !== undefined) return [];
   if (volume !== undefined) return keepCatalogForOwner(world, volume);
   // An earlier release has deleted the volume. If its service is gone too, only the label of a set says whose it was.
-  return keepFor(world, id, ownerNamesOf(world, id)?.[0] ?? backups.findLast(({ set }) => set !== undefined)?.set?.application);
+  const application = ownerNamesOf(world, id)?.[0] ?? backups.findLast(({ set }) => set !== undefined)?.set?.application;
+  if (application !== undefined) return keepFor(world, id, application);
+  // The id's next holder would take these backups for its own, and prune them. They stay in the repository, where a restore finds them.
+  return supports(world, "dataOwners") ? [VolumeBackupsForgotten.of(id, {})] : [];
 }
 
 function keepFor(world: World, volume: string, application: string | null | undefined): readonly DomainEvent[] {

@@ -38,6 +38,16 @@ export function listHoldingVolumes(world: World, path: string): readonly string[
   return [...new Set(listHolders(world, path).flatMap((holder) => listVolumesWithData(world, holder)))];
 }
 
+/** Whether an application names the secret, and neither has nor uses a holder. It then needs the value for something that no restore changes. */
+export function hasUnrelatedUser(world: World, path: string): boolean {
+  const holders = listHolders(world, path);
+  const users = world.by(workloads, "secret", path).filter((user) => !isRemoved(user.row.wanted) && namesSecret(user, path));
+  const clients = users.filter((user) => holders.some((holder) => uses(user, holder)));
+  const applicationOf = ({ row }: Workload) => applicationOfSpec(world, row.spec) ?? [];
+  const related = new Set([...holders, ...clients].flatMap(applicationOf));
+  return users.flatMap(applicationOf).some((application) => !related.has(application));
+}
+
 export const isGenerated = (world: World, path: string): boolean => world.countBy(services, "generates", path) > 0;
 
 /** The list of generated secrets has gone with a removed application, so each secret of its volumes may be one that nobody knows. */

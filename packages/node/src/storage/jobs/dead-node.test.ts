@@ -41,10 +41,17 @@ it.for([
 ])("a job on $hostName learns by a fence that these hosts are dead: $deadHosts", async ({ hostName, deadHosts }) => {
   const { site, job } = await restoringWithoutA1("a volume");
   site.reportAgent("a2", { level, hostName });
-  const named = () => site.world.get(volumeJobs, job)?.row.order?.deadHosts;
+  const named = () => site.world.get(volumeJobs, job)?.row.order?.deadHosts?.map(({ name }) => name);
   expect(named()).toBeUndefined();
   await site.order("ConfirmFence", "a1", { because: "unplugged" });
   expect(named()).toEqual(deadHosts);
+});
+
+it("no host counts as dead while a living agent does not tell its host's name", async () => {
+  const { site, job } = await restoringWithoutA1("a volume");
+  site.reportAgent("edge", { level: 7 });
+  await site.order("ConfirmFence", "a1", { because: "unplugged" });
+  expect(site.world.get(volumeJobs, job)?.row.order).not.toHaveProperty("deadHosts");
 });
 
 it("only data that a node has reported can be reclaimed", async () => {

@@ -2,8 +2,9 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { findOutage } from "@aether/core/internal/delivery/outage/find";
+import { findOutage, needsVolume } from "@aether/core/internal/delivery/outage/find";
 import { registry } from "@aether/core/internal/registry";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf, clusterId } from "@aether/core/internal/testing/rules-bench";
@@ -15,7 +16,7 @@ import { resealing } from "../../workloads/secrets/reseal.ts";
 import { seal, unseal, deriveSealingKey } from "../../workloads/secrets/seal.ts";
 import { answerer } from "../../workloads/secrets/serve.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
-import { ask, report, shown } from "./testing/job-market.ts";
+import { ask, made, report, shown } from "./testing/job-market.ts";
 
 const blueprint = (instances = 1) => `
 [backup]
@@ -124,6 +125,47 @@ describe("the restore of a volume", () => {
     expect(shop.password).toBe("former");
   });
 
+  it("does not wait for the volume of an instance that was scaled away", async () => {
+    const shop = await deployed({ instances: 2 });
+    await shop.deploy(blueprint(1), undefined, { ...generated, confirmVolumes: ["db.1.data"] });
+    await shop.pass(20_000);
+    expect(listHoldingVolumes(shop.world, path)).toContain("db.1.data");
+    await shop.restore("db.0.data", "former");
+    expect(shop.password).toBe("former");
+  });
+
+  it.for([
+    { line: 'volumes = [{ name = "data", path = "data", size = "1GiB" }]', state: "waiting", password: "present" },
+    { line: "", state: "shared", password: "present" },
+    { line: 'uses = ["shop/db"]', state: "restored", password: "former" },
+  ])("changes the password of another application only if that is a client: $state", async ({ line, state, password }) => {
+    const shop = await deployed();
+    await shop.deploy(`name = "other"
+[[services]]
+name = "store"
+command = ["run"]
+cpu = 0.1
+environment = { PASSWORD = "\${secrets:shop/db}" }
+${line}`);
+    const job = await shop.restore("db.0.data", "former");
+    expect(shown(shop, job).outcome.secrets?.[0]).toMatchObject({ path, state });
+    expect(shop.password).toBe(password);
+  });
+
+  it("replaces a password that a former cluster has sealed", async () => {
+    const shop = await deployed();
+    shop.key = deriveSealingKey(caKeys.now);
+    await shop.restore("db.0.data", "former");
+    expect(shop.password).toBe("former");
+  });
+
+  it("can end the outages only of its users and their clients", async () => {
+    const { world } = await deployed();
+    const listNeeding = (volume: string) => ["db", "web", "worker"].filter((id) => needsVolume(world, id, volume));
+    expect(listNeeding("db.0.data")).toEqual(["db", "web"]);
+    expect(listNeeding(uploads)).toEqual(["web"]);
+  });
+
   it("leaves the password alone if it is of a client's files, fails, or has no value", async () => {
     const shop = await deployed();
     await shop.restore(uploads, "former");
@@ -158,6 +200,12 @@ describe("the restore of a volume", () => {
     expect(explain("db")).toBeUndefined();
     expect(explain("web")).toBe("no entrance serves");
   });
+});
+
+it("a backup that lacks a secret is a problem of its volume", async () => {
+  const shop = await deployed();
+  await report(shop, await ask(shop, { kind: "backup" }), { outcome: { ...made, missingSecrets: [path] } });
+  expect(showCatalog(shop.world, "db.0.data").problems).toEqual([expect.stringContaining("lacks the secret shop/db")]);
 });
 
 it("a key that only a service without volumes names belongs to all data of the application", async () => {

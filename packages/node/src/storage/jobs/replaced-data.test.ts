@@ -78,7 +78,11 @@ describe("the data that a restore replaces", () => {
 
   it("is named by the plan, which says if it will not be kept", async () => {
     const m = raiseLevel(await running({}, {}, 7), 6);
-    expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: "that needs feature level 7" });
+    expect(planRestore(m.world, id)).toEqual({
+      replaces: "1 GiB on a1, no backup",
+      omitsJournals: true,
+      whyNotKept: "that needs feature level 7",
+    });
     expect(planRestore(raiseLevel(m).world, id)?.whyNotKept).toBeNull();
     m.reportAgent("a1", { level: 6 });
     expect(planRestore(m.world, id)?.whyNotKept).toBe("the agent of a1 is older than 0.7.0");

@@ -4,17 +4,24 @@ import { operator } from "@aether/core/internal/testing/rules-bench";
 import { findLogTarget } from "@aether/core/internal/workloads/exec/log-sources";
 import { selectsLog } from "@aether/core/internal/workloads/logs/search";
 import { describe, expect, it } from "vitest";
-import type { Site } from "../../delivery/deployments/testing/site.ts";
-import { ask, id, made } from "./testing/job-market.ts";
-import { backedUpBlog, blueprintOf } from "./testing/sites.ts";
+import { Site } from "../../delivery/deployments/testing/site.ts";
+import { ask, id, made, report } from "./testing/job-market.ts";
+import { backedUpBlog, blueprintOf, lastJob } from "./testing/sites.ts";
 import { volumes } from "@aether/core/internal/storage/volume/state";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
 
-async function replaceBlog(name: string): Promise<Site> {
-  const site = await backedUpBlog();
+async function removeBlog(site: Site): Promise<void> {
   await site.order("RemoveService", "db");
   await site.pass(20_000);
   await site.order("DeleteVolume", id);
-  site.receipt("a1", "ReportVolume", id, { deleted: site.world.get(volumes, id)?.row.index });
+  const { node, index } = site.world.get(volumes, id)!.row;
+  site.receipt(node, "ReportVolume", id, { deleted: index });
+}
+
+async function replaceBlog(name: string): Promise<Site> {
+  const site = await backedUpBlog();
+  await removeBlog(site);
   await site.deploy(blueprintOf(name));
   return site;
 }
@@ -48,6 +55,22 @@ describe("the id of a removed service", () => {
     expect(findsLogOfBlog(site, "db")).toBe(false);
     expect(findsLogOfBlog(site, "blog")).toBe(true);
     expect(findLogTarget(site.world, operator, "db", false).placements).toHaveLength(1);
+  });
+
+  it("brings no backups whose owner an earlier release has not recorded", async () => {
+    const site = new Site();
+    site.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 8 });
+    await site.deploy(blueprintOf("blog"));
+    await report(site, await ask(site, { kind: "backup" }), { outcome: made });
+    await report(site, lastJob(site), { outcome: {} });
+    await removeBlog(site);
+    await site.pass();
+    expect(catalogOf(site.world, id).backups).toHaveLength(1);
+    site.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+    await site.pass();
+    await site.deploy(blueprintOf("wiki"));
+    expect(await ownerInOrder(site, id)).not.toHaveProperty("firstBackup");
   });
 
   it("brings its own application the backups and the logs", async () => {

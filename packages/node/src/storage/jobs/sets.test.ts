@@ -166,6 +166,7 @@ describe("the backup of an application", () => {
     const site = await deployed("keep_last = 1");
     await site.backUp();
     const newest = await site.backUp();
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 8 });
     await ask(site, { kind: "backup" }, "db.1.wal");
     await site.upload(site.open("backup"));
     expect(await site.finishUpkeep()).toEqual(new Map([["db.1.wal", [newest]]]));

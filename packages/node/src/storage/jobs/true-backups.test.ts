@@ -77,7 +77,7 @@ describe("a backup with a wrong date", () => {
       return [order?.policy.keep, order?.lastBackup];
     }
     expect(await upkeepAt(6)).toEqual([{}, undefined]);
-    expect(await upkeepAt(7)).toEqual([{ last: 1 }, made.backup.id]);
+    expect(await upkeepAt(8)).toEqual([{ last: 1 }, made.backup.id]);
   });
 });
 

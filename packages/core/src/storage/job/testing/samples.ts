@@ -24,5 +24,5 @@ export const samples = [
   events.VolumeJobForgotten.of(id, {}),
   events.VolumeJobReached.of(id, { step: "prepared" }),
   events.VolumeJobPassed.of(id, { step: "captured" }),
-  events.VolumeJobDeadHostsNamed.of(id, { hosts: ["server-2"] }),
+  events.VolumeJobDeadHostsNamed.of(id, { hosts: [{ name: "server-2", offAt: 1_795_261_400_000 }] }),
 ];

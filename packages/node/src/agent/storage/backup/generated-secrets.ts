@@ -25,11 +25,19 @@ const authTagLength = 16;
 /** restic's arguments for the tag. None if the order names no secret. */
 export async function packSecrets(job: Job, restic: Restic): Promise<readonly string[]> {
   const stored: StoredSecret[] = [];
+  const missing: string[] = [];
   for (const secret of job.order.secrets ?? []) {
-    const value = await ask(job, secret.path);
+    // The data is worth a backup without the value too.
+    const value = await ask(job, secret.path).catch(() => null);
+    job.signal.throwIfAborted();
+    if (value === null) {
+      missing.push(secret.path);
+      continue;
+    }
     // A longer value is one that a person has set, and so has elsewhere.
     if (value.length <= carriedSecretBytesMax) stored.push({ ...secret, value: value.toString("base64") });
   }
+  if (missing.length > 0) job.outcome.missingSecrets = missing;
   return stored.length === 0 ? [] : ["--tag", `${tagName}=${encrypt(await deriveKey(restic), stored)}`];
 }
 

@@ -12,7 +12,7 @@ const patiently = { timeout: 30_000 };
 const canRun = pathOf("restic") !== undefined && spawnSync("unshare", ["--uts", "true"]).status === 0;
 
 it.skipIf(!canRun)(
-  "a job removes the lock of a dead host, and waits for that of a living one",
+  "a job removes the lock of a dead host, and waits for that of a living one that has the name of a dead one",
   { timeout: 120_000 },
   async () => {
     const folder = fs.mkdtempSync(join(tmpdir(), "aether-locks-"));
@@ -28,6 +28,7 @@ it.skipIf(!canRun)(
       onTestFinished(() => void holder.kill("SIGKILL"));
       return holder;
     }
+    const namesake = { name: "living", offAt: Date.now() - 1_000 };
     const living = lockAs("living");
     await expect.poll(listLocks, patiently).toHaveLength(1);
     const ofLiving = listLocks();
@@ -42,7 +43,7 @@ it.skipIf(!canRun)(
       cacheFolder: join(folder, "cache"),
       signal: AbortSignal.timeout(100_000),
       onLocked: () => undefined,
-      deadHosts: () => ["dead"],
+      deadHosts: () => [namesake, { name: "dead", offAt: Date.now() }],
     });
     const checked = restic.run(["check"]);
     await expect.poll(listLocks, patiently).toEqual(ofLiving);

@@ -7,12 +7,13 @@ import { createInterface } from "node:readline";
 import { PassThrough, type Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import type { DeadHost } from "@aether/core/internal/storage/job/shapes";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainMissingProgram } from "../../workloads/runtime/missing-program.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 import { writeSparse } from "./holes.ts";
-import { faultIn, isHopeless, isLocked, isMissing, lockHolderIn, storedIn, type Stored } from "./restic-output.ts";
+import { faultIn, isHopeless, isLocked, isMissing, lockHolderIn, parseMessage, storedIn, type Stored } from "./restic-output.ts";
 
 export interface ResticSetting {
   readonly repository: Repository;
@@ -24,8 +25,8 @@ export interface ResticSetting {
   readonly signal: AbortSignal;
   /** Called while restic waits for another user's lock on the repository. `host` is the name of that user's host. */
   readonly onLocked: (host: string) => void;
-  /** The names of the hosts that are proven to be off by now. */
-  readonly deadHosts?: () => readonly string[];
+  /** The hosts that are proven to be off by now. */
+  readonly deadHosts?: () => readonly DeadHost[];
 }
 
 export interface Call {
@@ -133,12 +134,25 @@ export class Restic {
       }
       await this.#once(["unlock"], {});
       // restic names only one of the locks. A node that may make no namespaces waits for a dead host's, as for any other.
-      for (const host of this.#setting.deadHosts?.() ?? [])
-        await this.#once(["unlock"], { through: asHost(host) }).catch(() => undefined);
+      await this.#unlockDeadHosts().catch(() => undefined);
       // `unlock` removes only stale locks. Try again at once, and wait only if the lock is still there.
       if (tries === 0) continue;
       this.#setting.onLocked(holder);
       await sleep(backoffMs(retryMs, tries, retryMsMax) * (0.5 + Math.random()), undefined, { signal: this.#setting.signal });
+    }
+  }
+
+  /** A lock from after the fence is that of a living host with the same name, as in another cluster that shares the repository. */
+  async #unlockDeadHosts(): Promise<void> {
+    const hosts = this.#setting.deadHosts?.() ?? [];
+    if (hosts.length === 0) return;
+    const listing = await this.#once(["list", "locks", "--no-lock", "--quiet"], {});
+    const locks = [];
+    for (const id of listing.match(/^[0-9a-f]{64}$/gm) ?? [])
+      locks.push(parseMessage(await this.#once(["cat", "lock", id, "--no-lock", "--quiet"], {})));
+    for (const { name, offAt } of hosts) {
+      const times = locks.filter((lock) => lock["hostname"] === name).map((lock) => Date.parse(String(lock["time"])));
+      if (times.length > 0 && times.every((time) => time <= offAt)) await this.#once(["unlock"], { through: asHost(name) });
     }
   }
 

@@ -10,7 +10,10 @@ import { lacksRepository, type Restic } from "./restic.ts";
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
-  const all = await listIfThere(await job.restic());
+  const found = await listOrNull(await job.restic());
+  // Only a cluster that names owners knows this field.
+  if (found === null && job.order.owner !== undefined) job.outcome.isRepositoryMissing = true;
+  const all = found ?? [];
   const claimed = claimBackups(job.order, all, from);
   job.outcome.backups = listed(claimed.filter(({ ownership }) => ownership !== "foreign"));
   if (job.order.owner !== undefined) job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
@@ -62,9 +65,12 @@ function retentionScope(order: JobOrder, stored: readonly Stored[], from: string
   return selection.length === 0 ? null : [...selection, ...protection];
 }
 
-export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
+export const listIfThere = async (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
+  (await listOrNull(restic, ...filter)) ?? [];
+
+const listOrNull = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[] | null> =>
   restic.list(...filter).catch((error: unknown) => {
-    if (lacksRepository(error)) return [];
+    if (lacksRepository(error)) return null;
     throw error;
   });
 

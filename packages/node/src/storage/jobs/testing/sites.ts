@@ -24,7 +24,7 @@ export async function backedUpBlog(): Promise<Site> {
   const site = new Site();
   const from = featureLevelOf(site.world);
   if (from !== level) site.apply([FeatureLevelRaised.of("home", { from, level })]);
-  for (const node of ["a1", "a2"]) site.reportAgent(node, { level, hostName: `host-${node}` });
+  for (const node of ["a1", "a2", "edge"]) site.reportAgent(node, { level, hostName: `host-${node}` });
   site.box("a2").silent = true;
   await site.deploy(blueprintOf("blog"));
   await site.pass(20_000);

@@ -1,0 +1,16 @@
+import { expect, it } from "vitest";
+import { adviseOnHeldVolume } from "./later-volumes.ts";
+
+const backup = { id: "0000000a", at: 1, bytes: null, consistency: "none" } as const;
+const restore = "aether volume restore db.0.data";
+const remove = "aether volume remove db.0.data";
+
+it.for([
+  { listed: { backups: [], foreign: [] }, commands: [] },
+  { listed: { backups: [backup] }, commands: [restore] },
+  { listed: null, commands: [restore, remove] },
+  { listed: { backups: [], isRepositoryMissing: true }, commands: [restore, remove] },
+  { listed: { backups: [], foreign: [backup] }, commands: [restore, remove] },
+] as const)("a held volume is given up only if it certainly has no backup: $listed", ({ listed, commands }) => {
+  expect(adviseOnHeldVolume("db.0.data", listed).map(({ command }) => command)).toEqual(commands);
+});
