@@ -136,7 +136,7 @@ const killNode = (store: Store): Move => ({
 });
 
 const addNode: Move = {
-  when: (_, { members }) => members < membersMax,
+  when: (_, { members, lostHosts }) => members + lostHosts < membersMax,
   expect: (_, model) => (model.members += 1),
   run: (scene) => operator.scaleMembers(scene, scene.model.members),
 };
@@ -337,11 +337,13 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   "replace-node": {
     living: { when: addNode.when, disturbsAll: true, expect: forgetReplaced, run: operator.replaceNode },
     dead: {
-      when: (_, model) => model.away === "dead" && model.members < membersMax && model.applications.every(isBackedUp),
+      when: (application, model) =>
+        model.away === "dead" && addNode.when(application, model) && model.applications.every(isBackedUp),
       worksWhile: ["dead"],
       disturbsAll: true,
       expect(_, model) {
         model.away = "none";
+        model.lostHosts += 1;
         for (const application of expected.listDeployed(model)) {
           expected.restore(application, application.backups.at(-1)!.data, model);
           application.snapshot = null;

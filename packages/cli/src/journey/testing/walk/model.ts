@@ -67,6 +67,8 @@ export interface Model {
   /** Two that the operator works on, and a stage. */
   applications: [Application, Application, Application];
   members: number;
+  /** A host that was given up takes no new member. */
+  lostHosts: number;
   /** At most one node is away at a time. */
   away: "none" | "drained" | "dead";
   clusterBackups: readonly ClusterBackup[];
@@ -103,6 +105,7 @@ export const newModel = (): Model => ({
   period: 0,
   applications: [newApplication("shop"), newApplication("blog"), newApplication("staging")],
   members: 3,
+  lostHosts: 0,
   away: "none",
   clusterBackups: [],
 });

@@ -37,7 +37,7 @@ export async function deploy(scene: Scene, variation: Variation = {}): Promise<v
   });
   site.terminal.record(`git init -qb main ${folder}; cp ${file} ${folder}/blueprint.toml`);
   site.terminal.record(`git -C ${folder} add .; git -C ${folder} commit -qm ${file}`);
-  if (!before.followsGit) await aether(`git add file://${folder} --name ${after.owner} --drift record`);
+  if (!before.followsGit) await aether(`git add ${site.gitSource(folder)} --name ${after.owner} --drift record`);
   await aether(`git sync ${after.owner}`, { code });
 }
 
@@ -127,13 +127,12 @@ export async function replaceNode(scene: Scene): Promise<void> {
 
 /** The dead node is given up, and all applications go back to their newest backups. */
 export async function replaceDeadNode(scene: Scene): Promise<void> {
-  const { site, nodes, modelBefore, aether } = scene;
+  const { nodes, modelBefore, aether } = scene;
   const { name } = nodes.away!;
   await aether(`fence confirm ${name} --reason unplugged`);
   for (const application of listDeployed(modelBefore)) await restoreApplication(scene, application, application.backups.at(-1)!);
   nodes.forget(name);
-  if (site.hasSpareHosts) await aether(`node replace ${name} --yes`);
-  else await aether(`node shutdown ${name} --force --reason unplugged`);
+  await aether(`node shutdown ${name} --force --reason unplugged`);
   await scaleMembers(scene, modelBefore.members);
 }
 

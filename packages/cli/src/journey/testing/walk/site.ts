@@ -21,6 +21,8 @@ export interface Site {
   readonly curl: readonly [string, ...string[]];
   /** Whether `aether node replace` works here. */
   readonly hasSpareHosts: boolean;
+  /** The words of `aether git add` for a repository in the shared folder. */
+  gitSource(folder: string): string;
   bootstrap(): Promise<void>;
   /** Called once for each new member. */
   prepareEntrance(node: string): Promise<void>;
@@ -28,7 +30,7 @@ export interface Site {
   killNode(node: string): Promise<void>;
   /** The member's daemon alone. */
   killMember(node: string): Promise<void>;
-  /** Gives killed nodes their power back. */
+  /** Gives the node that was killed last its power back. */
   powerOn(): Promise<void>;
   close(): Promise<void>;
 }
@@ -60,6 +62,7 @@ export function openLocalSite(command: string): Site {
     image: null,
     curl: ["curl"],
     hasSpareHosts: false,
+    gitSource: (folder) => folder,
     async bootstrap() {
       await terminal.read("cluster init cluster.toml --provider local --name walk");
       await terminal.run({ line: "cluster bootstrap cluster.toml" });
@@ -82,10 +85,12 @@ export function openLocalSite(command: string): Site {
 export async function openHostsSite(command: string): Promise<Site> {
   const names = ["alpha", "beta", "gamma", "delta", "epsilon"];
   const addresses = names.map((_, index) => `192.0.2.${11 + index}`);
-  const lab = await HostsLab.open(names.map((name) => ({ name, engine: name === "beta" ? "docker" : "podman" })));
+  const hosts = names.map((name) => ({ name, engine: name === "beta" ? "docker" : "podman" }) as const);
+  const lab = await HostsLab.open([...hosts, { name: "forge" }]);
   const operator = operatorIn(lab, "walk", 3, []);
   operator.command = command;
   const terminal = new Terminal(operator);
+  let killedHost = "";
   const findHost = async (node: string): Promise<string> => {
     const { nodes } = await terminal.readJson<{ nodes: { name: string; address: string }[] }>("node list");
     const { address } = nodes.find(({ name }) => name === node)!;
@@ -97,12 +102,12 @@ export async function openHostsSite(command: string): Promise<Site> {
     image: "ledger:1",
     curl: ["nsenter", `--net=${await lab.connectOutsider("visitor", 100)}`, "curl"],
     hasSpareHosts: true,
+    gitSource: (folder) => `ssh://root@forge${folder} --ssh-key @${lab.folder}/key --known-hosts ${lab.sshFiles.knownHosts}`,
     async bootstrap() {
       const script = join(import.meta.dirname, "../../../../../../fixtures/applications/notes/image.sh");
       await promisify(execFile)("sh", [script, join(terminal.folder, "ledger.tar"), "/usr/bin/sqlite3"]);
-      await offerPackages(lab, names);
-      // The members fetch from a repository that belongs to another user.
-      await Promise.all(names.map((name) => lab.on(name, "printf '[safe]\\ndirectory = *\\n' >/etc/gitconfig")));
+      await offerPackages(lab, [...names, "forge"]);
+      await lab.on("forge", "apt-get -qq update && apt-get -qq install --no-install-recommends git");
       await terminal.read(
         `cluster init cluster.toml --name walk ${addresses.map((address) => `--host admin@${address}`).join(" ")}`,
       );
@@ -113,9 +118,9 @@ export async function openHostsSite(command: string): Promise<Site> {
     },
     prepareEntrance: () => Promise.resolve(),
     async killNode(node) {
-      const host = await findHost(node);
-      terminal.record(`# cut the power of ${host}`);
-      await lab.powerOff(host);
+      killedHost = await findHost(node);
+      terminal.record(`# cut the power of ${killedHost}`);
+      await lab.powerOff(killedHost);
     },
     async killMember(node) {
       const host = await findHost(node);
@@ -124,8 +129,8 @@ export async function openHostsSite(command: string): Promise<Site> {
       await lab.on(host, kill);
     },
     async powerOn() {
-      terminal.record("# power all hosts on");
-      await Promise.all(names.map((name) => lab.powerOn(name)));
+      terminal.record(`# power ${killedHost} on`);
+      await lab.powerOn(killedHost);
     },
     async close() {
       await terminal.close();
