@@ -35,6 +35,15 @@ export const promiseSuites: readonly Suite[] = [
     covers: cloudJourney,
   },
   {
+    name: "walk",
+    about: "the operator's walk with fixed seeds: real commands in generated order, against a model",
+    when: "always",
+    // It runs two clusters at once.
+    cost: "alone",
+    process: ["packages/cli/src/journey/walk.process.test.ts"],
+    covers: ["packages/core/src", "packages/node/src", "packages/cli/src", "fixtures/applications/ledger"],
+  },
+  {
     name: "journey",
     about: "the reference application through releases, scaling, drains and deaths",
     short: 0.65,

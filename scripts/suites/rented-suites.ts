@@ -50,6 +50,15 @@ export const rentedSuites: readonly Suite[] = [
     covers: ["packages/cli/src/cluster/bootstrap", "packages/cli/src/cluster/backup", "packages/core/src/cluster/backup-format"],
   },
   {
+    name: "walk-hosts",
+    about: "the operator's walk on hosts with podman and Docker",
+    when: "by-hand",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/walk-hosts.process.test.ts"],
+    covers: [...domains("storage", "delivery"), "packages/cli/src/journey/testing/walk", "fixtures/applications/ledger"],
+  },
+  {
     name: "why",
     about: "thirty planted faults, from a typo to a broken tunnel, and the first answer of aether why to each",
     image: "rented",

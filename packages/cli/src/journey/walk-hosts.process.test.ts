@@ -1,0 +1,13 @@
+/** A short episode of the operator's walk on the hosts lab, with containers. See docs/internals/testing/walk.md. */
+import { it } from "vitest";
+import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { builtCommand } from "../testing/built-command.ts";
+import { notesObstacle } from "./testing/notes-project.ts";
+import { expectCleanEpisode } from "./testing/walk/expect-clean.ts";
+import { openHostsSite, walkObstacle } from "./testing/walk/site.ts";
+
+const obstacle = walkObstacle() ?? notesObstacle() ?? labObstacle();
+
+it.skipIf(obstacle !== null)("the walk on hosts finds no fault", { timeout: 1_500_000 }, (context) =>
+  expectCleanEpisode(context, () => openHostsSite(builtCommand), { seed: 3, length: 4 }),
+);
