@@ -98,6 +98,7 @@ const defaults = Schema.decodeUnknownSync(ClusterFile)({
   cloud: { provider: "local" },
   members: { agents: false, entrances: false },
   local: { member_agents: false },
+  hetzner: { create_network: false },
 });
 
 function valueAt(tree: unknown, section: string, name: string): Value | null {

@@ -225,6 +225,7 @@ export const featureTable = {
   dataOwners: { level: 8, agents: true, title: "backups and logs that are told apart by their application" },
   lapsingRestores: { level: 8, title: "restores that end when a dead node returns" },
   reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
+  databaseJournals: { level: 8, agents: true, title: "restores of a database with its journal files" },
   severalPaths: { level: 8, agents: true, title: "restores of several paths" },
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -8,6 +8,7 @@ const remove = "aether volume remove db.0.data";
 it.for([
   { listed: { backups: [], foreign: [] }, commands: [] },
   { listed: { backups: [backup] }, commands: [restore] },
+  { listed: { backups: [] }, commands: [restore, remove] },
   { listed: null, commands: [restore, remove] },
   { listed: { backups: [], isRepositoryMissing: true }, commands: [restore, remove] },
   { listed: { backups: [], foreign: [backup] }, commands: [restore, remove] },

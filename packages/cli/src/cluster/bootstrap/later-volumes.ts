@@ -93,9 +93,10 @@ export function adviseOnHeldVolume(id: string, listed: Outcome | null): readonly
   if (listed.backups.length > 0) return [restore];
   // Its folder may not be mounted or copied yet.
   if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${id} is missing; if there never was one`);
+  // An older agent lists no foreign backups, and takes a missing repository for an empty one.
+  if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${id} may be missing; if it has no backup`);
   // The application may have been renamed after the cluster's backup.
-  if ((listed.foreign ?? []).length > 0)
-    return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
+  if (listed.foreign.length > 0) return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
   return [];
 }
 

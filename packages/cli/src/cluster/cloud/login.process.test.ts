@@ -42,7 +42,8 @@ describe("on bare machines", { timeout: 180_000 }, () => {
   beforeAll(async () => {
     stage = await CloudStage.open("prod", 1, hetzner, undefined, "bare");
     const { file, home } = stage.operator;
-    writeFileSync(file, readFileSync(file, "utf8").replace(/^cluster_secret.*$/m, ""));
+    const withoutSecret = readFileSync(file, "utf8").replace(/^cluster_secret.*$/m, "");
+    writeFileSync(file, withoutSecret.replace("[cloud]\n", "[cloud]\nagent_login = true\n"));
     secretFile = join(home, "clusters/prod/secret");
   });
   afterAll(() => stage.dispose());

@@ -26,12 +26,13 @@ export async function fixInTurn(nodes: readonly string[], ports: FixPorts, withi
   for (const name of nodes) {
     ports.report(`fixing ${name}`);
     const answer = await ports.fixNode(name);
-    ports.report(`waiting for the entrance on ${name} to serve through HAProxy`);
-    if (await awaitHaproxy(name, ports, withinMs)) {
+    const failure = answer.fault ?? answer.fix?.why;
+    if (failure === undefined) ports.report(`waiting for the entrance on ${name} to serve through HAProxy`);
+    if (failure === undefined && (await awaitHaproxy(name, ports, withinMs))) {
       reports.push({ name, ...answer });
       continue;
     }
-    const cause = answer.fix?.why ?? "its entrance does not serve through HAProxy (see: aether ingress list)";
+    const cause = failure ?? "its entrance does not serve through HAProxy (see: aether ingress list)";
     return [...reports, { name, ...answer, fix: { state: "failed", why: `${cause}; no further entrance was changed` } }];
   }
   return reports;

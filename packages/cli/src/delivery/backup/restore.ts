@@ -104,12 +104,13 @@ async function requireRestored(target: Target, jobs: readonly JobShown[]): Promi
 }
 
 function keptText(jobs: readonly JobShown[], name: string): string {
-  if (jobs.every(({ volume, outcome }) => outcome.kept?.volumes.includes(volume) === true))
-    return `to undo this within a day: aether app restore ${name} --undo\n`;
+  const undoable = jobs.filter(({ volume, outcome }) => outcome.kept?.volumes.includes(volume) === true);
+  if (undoable.length === jobs.length) return `to undo this within a day: aether app restore ${name} --undo\n`;
   const warnings = jobs.map(({ volume, outcome: { kept } }) =>
     kept?.whyNot === undefined ? "" : `warning: the replaced data of ${volume} is not kept: ${printable(kept.whyNot)}\n`,
   );
-  return warnings.join("");
+  const undos = undoable.map(({ volume }) => `to undo a part of this within a day: aether volume restore ${volume} --undo\n`);
+  return [...warnings, ...undos].join("");
 }
 
 async function acceptPartial({ api, call, shell, application, scope, name }: Target, { restoring }: SetsShown): Promise<void> {

@@ -53,8 +53,8 @@ export function readComposeBlueprint(
     const convert = (withholdsLabelRoutes: boolean): Imported =>
       importProject(call, shell.env, choices, undefined, destination, { ...network, withholdsLabelRoutes }, images);
     imported = convert(false);
-    const withheld = await withholdLabelRoutes(api, imported.blueprint, [...specs.values()], () => convert(true));
-    if (withheld !== undefined && !call.switched("label-routes")) imported = withheld;
+    if (!call.switched("label-routes"))
+      imported = (await withholdLabelRoutes(api, imported.blueprint, [...specs.values()], () => convert(true))) ?? imported;
     return completeBlueprint(imported);
   };
   let fitted: Promise<Blueprint> | undefined;

@@ -47,6 +47,8 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
   }
   if (!levelSupports(row.featureLevel, "packages") && changes.some(({ key }) => packageKeyNames.includes(key)))
     return refuseFeature("packages");
+  if (!levelSupports(row.featureLevel, "servedProgram") && changes.some(({ key }) => key === "cloud.agent_login"))
+    return refuseFeature("servedProgram", "agent_login");
   if (!levelSupports(row.featureLevel, "logSearch") && changes.some(({ key }) => key.startsWith("logs.")))
     return refuseFeature("logSearch", "[logs]");
   return (

@@ -69,6 +69,7 @@ it("only these commands agree to anything by their own words; a new one belongs 
   expect([...ownWords.keys()].toSorted()).toEqual([
     "ApplyGitCommit",
     "ApplyObjects",
+    "ApplyRestore",
     "DeleteVolume",
     "ExpireApplication",
     "RecoverWorkload",

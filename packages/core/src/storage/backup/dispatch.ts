@@ -141,8 +141,8 @@ export function findAgentFault(world: World, volume: string, task: JobTask, node
   if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
     return `several paths need an agent of 0.8.0, and that of ${node} is older`;
   const isDatabase = task.kind === "restore" && listJournalEndings(task.path ?? "", "").length > 0;
-  if (isDatabase && !agentSupports(world, node, "severalPaths"))
-    return `the agent of ${node} is older than 0.8.0, and would leave the present journal beside the database; upgrade it, or restore the folder`;
+  if (isDatabase && !agentSupports(world, node, "databaseJournals"))
+    return `the agent of ${node} is older than 0.8.0, and would leave a database's present journal; upgrade it, or restore the parent folder`;
   if (agentSupports(world, node, "backupTools")) return null;
   const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
   if (!usesExclude && !needsBackupTools(task)) return null;

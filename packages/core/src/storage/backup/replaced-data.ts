@@ -58,7 +58,7 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   return {
     ...(secrets.length > 0 && { secrets }),
     ...(excluded.length > 0 && { excluded }),
-    ...(!agentSupports(world, node, "severalPaths") && { omitsJournals: true }),
+    ...(!agentSupports(world, node, "databaseJournals") && { omitsJournals: true }),
     replaces: formatData(describeVolume(world, volume, "deleted")),
     ...(!staysThere && supports(world, "reclaims") && { staysOn: node }),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,

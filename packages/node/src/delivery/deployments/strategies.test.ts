@@ -135,8 +135,7 @@ describe("strategies", () => {
   it("a service with a volume is replaced in place, and a bad release is undone there", async () => {
     const text = (release: number): string => serviceText(release, 'volumes = [{ name = "data", path = "data", size = "1GiB" }]');
     const site = await servingSite(text(1));
-    expect(() => site.command(text(2), {}, { strategy: "canary" })).toThrow(/has volumes/);
-    await site.deploy(text(2));
+    await site.deploy(text(2), "canary");
     await site.pass(40_000);
     expect([site.deployment("web.2").state, site.split(), site.world.count(volumes)]).toEqual(["completed", "web 100% ×4", 4]);
     site.refusal(site.command(text(3)));

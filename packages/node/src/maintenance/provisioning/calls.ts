@@ -44,7 +44,7 @@ export interface CallParts {
   /** The id of another machine, which surely exists; null if there is none. */
   readonly witnessFor?: (node: string) => string | null;
   /** The machine as a list has just shown it. Without one, it is looked up by itself. */
-  readonly findListed?: (call: CallById, signal: AbortSignal) => Promise<Instance | undefined>;
+  readonly findListed?: (call: CallById, signal: AbortSignal) => Promise<Asked<Instance> | undefined>;
   /** Where to dial for an address that the provider shows. */
   readonly dialAt: (address: string) => string;
 }
@@ -111,7 +111,7 @@ const sawNothing = ({ instance }: CallById): Outcome => ({ ...nothing, observati
  */
 async function observeInstance(p: CallParts, call: Extract<Call, { call: "look" }>, signal: AbortSignal): Promise<Outcome> {
   const listed = call.dial === true ? undefined : await p.findListed?.(call, signal);
-  if (listed !== undefined) return saw(listed);
+  if (listed !== undefined) return listed.ok ? saw(listed.value) : later(toCondition(listed.error));
   const asked = await ask(p.compute.get(idOf(call)), signal);
   if (!asked.ok || call.dial !== true || asked.value.state !== "running" || asked.value.address === "")
     return outcomeOf(asked, call, saw);

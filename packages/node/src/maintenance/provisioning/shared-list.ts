@@ -4,8 +4,9 @@ import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/pr
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { pollsByList } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
-import { ask } from "../../cluster/provider/ask.ts";
+import { ask, type Asked } from "../../cluster/provider/ask.ts";
 import type { CallParts } from "./calls.ts";
+import { map } from "effect/Effect";
 
 export interface SharedListParts {
   readonly cluster: string;
@@ -18,14 +19,16 @@ export interface SharedListParts {
 const validMs = 10_000;
 
 export function shareList({ cluster, world, compute, now }: SharedListParts): NonNullable<CallParts["findListed"]> {
-  let recent: { readonly until: number; readonly machines: Promise<ReadonlyMap<string, Instance>> } | undefined;
-  const list = async (signal: AbortSignal) => {
-    const asked = await ask(compute.list(clusterLabels(cluster)), signal);
-    return new Map(asked.ok ? asked.value.map((machine) => [machine.id, machine]) : []);
-  };
+  let recent: { readonly until: number; readonly machines: Promise<Asked<ReadonlyMap<string, Instance>>> } | undefined;
+  const byId = (machines: readonly Instance[]) => new Map(machines.map((machine) => [machine.id, machine]));
+  const list = (signal: AbortSignal) => ask(map(compute.list(clusterLabels(cluster)), byId), signal);
   return async ({ node, instance }, signal) => {
     if (!pollsByList(world) || world.get(agents, node)?.row.contact !== "lost") return undefined;
     if (recent === undefined || now() >= recent.until) recent = { until: now() + validMs, machines: list(signal) };
-    return (await recent.machines).get(instance);
+    const listed = await recent.machines;
+    // A vendor that refuses one list must not get a lookup for each agent instead.
+    if (!listed.ok) return listed;
+    const machine = listed.value.get(instance);
+    return machine && { ok: true, value: machine };
   };
 }

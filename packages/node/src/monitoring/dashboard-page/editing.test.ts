@@ -157,7 +157,7 @@ describe("completion", () => {
     ['name = "a"\nkind = "c', '"container"', "memory"],
     ['name = "a"\nsingleton = t', "true", "memory"],
     ['name = "a"\n[[p', "[[ports]]", "[ports]"],
-    ['name = "a"\n[[services]]\nin', "instances", "replicas"],
+    ['name = "a"\n[[services]]\nin', "instances", "time_zone"],
     ['name = "a"\n[[services]]\nroutes = [{ host = "a" }, { t', "tls", "instances"],
     ['name = "a"\n[[services]]\n[se', "[[services.routes]]", "[[routes]]"],
     ["[pools.batch]\n[tenants.shop]\nme", "memory", "receivers"],

@@ -20,7 +20,7 @@ it.for([
 it("an agent that knows no journals restores no database's file", async () => {
   const market = await running({}, {}, 7);
   const database = await ask(market, { ...restore, path: "app.db" });
-  expect(shown(market, database).outcome.fault).toContain("would leave the present journal");
+  expect(shown(market, database).outcome.fault).toContain("present journal");
   const other = await ask(market, { ...restore, path: "notes" });
   expect(shown(market, other).state).toBe("running");
   expect(planRestore(market.world, id)?.omitsJournals).toBe(true);
