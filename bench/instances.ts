@@ -28,7 +28,9 @@ const replicas = Number(valueOf("--replicas") ?? 1_000);
 const instancesPerNode = Number(valueOf("--each") ?? 20);
 /** Alert conditions are checked up to 5 s after a change, and that work belongs to the load. */
 const settleMs = 15_000;
-const idleMs = 20_000;
+/** A checkpoint follows the last change within a minute. Only then is the cluster idle. */
+const checkpointMs = 55_000;
+const idleMs = 30_000;
 const withinMs = 240_000;
 const workloads = Math.ceil((instancesPerNode * options.agents) / replicas);
 const wanted = workloads * replicas;
@@ -52,6 +54,7 @@ async function measure(market: Market): Promise<void> {
   });
   console.log(`CPU of all members for each: ${fixed(cpuMs / wanted, 2)} ms; elections: ${(await fleet.leader()).term - term}`);
   console.log(`resident: ${fleet.cluster.pids.map((pid) => whole(residentMiB(pid))).join(" / ")} MiB`);
+  await pause(checkpointMs);
   const idle = await spentOn(fleet.cluster.pids, () => pause(idleMs));
   console.log(`CPU of all members while idle: ${fixed((1_000 * idle.cpuMs) / idle.ms, 1)} ms a second`);
   for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"])
