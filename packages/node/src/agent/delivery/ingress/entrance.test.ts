@@ -29,9 +29,9 @@ function stage(instead: Partial<ProxyProcess> = {}) {
       ...instead,
     },
   });
-  const obey = async (revision: number, settled = true, leaseUntil = leaseMs): Promise<void> => {
+  const obey = async (revision: number, settled = true, leaseUntil = leaseMs, opened = 1): Promise<void> => {
     const things = {
-      "entrance/edge": { ...defaultSettings, closing: false, opened: 1 },
+      "entrance/edge": { ...defaultSettings, closing: false, opened },
       "routing/shop": { ...routingOf([]), revision },
     };
     entrance.obey({
@@ -91,4 +91,14 @@ it("names the missing lease, not the last words of a proxy that its guard has en
   await obey(1, true, 0);
   await obey(1, true, 0);
   expect(report()).toMatchObject({ phase: "waiting", message: "it has no lease" });
+});
+
+it("tries at once when it is opened again, and does not report the earlier failure", async () => {
+  let starts = 0;
+  const { obey, report } = stage({ running: () => null, start: () => Promise.reject(new Error(`failure ${++starts}`)) });
+  await obey(1);
+  await obey(2);
+  expect(report()).toMatchObject({ message: "failure 1" });
+  await obey(3, true, leaseMs, 3);
+  expect(report()).toMatchObject({ message: "failure 2" });
 });

@@ -48,6 +48,8 @@ export class Entrance implements Work {
   /** The states to report, by thing. `of` is the thing's value in the view at that time; a state is not reported once that has changed. */
   #states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
   #failure: { readonly why: string; readonly count: number; readonly retryAt: number } | null = null;
+  /** `EntranceView.opened` at the last step. */
+  #opened: number | undefined;
   /** The IP address at which others reach this node. It is reported when the proxy listens on all addresses. */
   #host = "";
   /** The running `#run`, if there is one. `#isDue` makes it take another step. */
@@ -127,6 +129,9 @@ export class Entrance implements Work {
   async #step(orders: Orders): Promise<void> {
     const { proxy, node } = this.#ports;
     const own = entrancesInView.get(orders.view, node);
+    // A failure belongs to the settings that caused it. `aether ingress open` would take it for the answer to the new ones.
+    if (own?.opened !== this.#opened) this.#failure = null;
+    this.#opened = own?.opened;
     let draining: readonly Draining[] | null = [];
     const { network } = this.#ports;
     const isInNetwork = network !== undefined && portPolicyInView.entries(orders.view)[0]?.[1].network !== undefined;
