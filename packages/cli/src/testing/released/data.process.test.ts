@@ -17,6 +17,14 @@ const lines = (text: string): Fields[] =>
     .split("\n")
     .map((line) => JSON.parse(line) as Fields);
 
+/** A removed workload is purged after a week, and its artifacts with it. The hour less covers a run in which the week ends. */
+const purgeAfterMs = (7 * 24 - 1) * 3_600_000;
+
+/** A restore's plan without what a purge changes. The things that it would change stay the same. */
+function withoutPurged({ digest: _digest, unchanged: _unchanged, kept, ...plan }: Fields): Fields {
+  return { ...plan, kept: (kept as Fields[]).filter(({ noun }) => noun !== "artifact") };
+}
+
 describe.each(releaseFixtures)("a cluster that version $version has written", (release) => {
   const recorded = new Map(
     (JSON.parse(readFileSync(join(folderOf(release), "recorded.json"), "utf8")) as { command: string; answer: Fields }[]).map(
@@ -26,6 +34,12 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
   const commands = [...recorded.keys()];
   const [first = ""] = commands.flatMap((command) => /^backup show (\w+)$/.exec(command)?.[1] ?? []);
   const recordedOf = (command: string): Fields => recorded.get(command) ?? {};
+  const entries = recorded.get("events") as unknown as readonly { at: number; events: readonly Fields[] }[];
+  const purgedWorkloads = entries
+    .filter(({ at }) => Date.now() > at + purgeAfterMs)
+    .flatMap(({ events }) => events.filter(({ type }) => type === "WorkloadRemoved"))
+    .map(({ id }) => id);
+  const isAged = purgedWorkloads.length > 0;
   let cluster: ReleasedCluster;
   beforeAll(async () => {
     cluster = await ReleasedCluster.open(release);
@@ -69,7 +83,11 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     expect(await now("backup list --limit 100")).toMatchObject({ backups: listed["backups"], drill: listed["drill"] });
     const others = commands.filter((command) => /^backup (show|diff|verify|restore)/.test(command));
     expect(others).toHaveLength(4);
-    for (const command of others) expect(settled(await now(command)), command).toMatchObject(settled(recordedOf(command)));
+    for (const command of others) {
+      const lasting = (answer: Fields) =>
+        settled(isAged && command.startsWith("backup restore") ? withoutPurged(answer) : answer);
+      expect(lasting(await now(command)), command).toMatchObject(lasting(recordedOf(command)));
+    }
   });
 
   it("knows who was added and who was revoked", async () => {
@@ -89,7 +107,10 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
     // From 0.6.0 on a member has an agent, whose duty has changed too.
     const changes = await cluster.run("backup", "show", taken.commit);
-    expect(taken, changes.stdout).toMatchObject({ new: true, changed: release.featureLevel >= 6 ? 3 : 2 });
+    const removals = [...changes.stdout.matchAll(/^- (\w+) (\S+)$/gm)];
+    const purges = removals.filter(([, noun, id]) => (noun === "artifact" ? isAged : purgedWorkloads.includes(id)));
+    const ownChanges = release.featureLevel >= 6 ? 3 : 2;
+    expect(taken, changes.stdout).toMatchObject({ new: true, changed: ownChanges + purges.length });
     expectExit(await cluster.run("backup", "push"), exit.done);
     expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
       pushed: { commit: taken.commit, remote: cluster.remote },
