@@ -7,7 +7,7 @@ import { projectWith } from "./testing/folder.ts";
 
 async function deployAt(featureLevel: number) {
   const folder = projectWith({ "compose.yaml": "services:\n  db: { image: postgres, mem_limit: 1g, cpus: 1 }\n" });
-  const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
+  const call = { args: { file: folder }, texts: () => [], switched: () => false } as unknown as Invocation;
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
   const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [], services: [] })}\n`);
@@ -36,7 +36,7 @@ it("a project under another name is a preview, with secrets and a peer group of 
   const folder = projectWith({
     "compose.yaml": "name: shop\nservices:\n  db: { image: postgres, environment: { POSTGRES_PASSWORD: hunter22 } }\n",
   });
-  const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
+  const call = { args: { file: folder }, texts: () => [], switched: () => false } as unknown as Invocation;
   const { name, copy, services } = readComposeBlueprint(call, { env: {} } as unknown as Shell, { name: "shop-pr-12" });
   expect({ name, copy }).toEqual({ name: "shop-pr-12", copy: { copyOf: "shop", isPreview: true } });
   expect(services[0]?.workload.file).toMatchObject({
