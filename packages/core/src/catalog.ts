@@ -416,6 +416,7 @@ const entries = [
   ["AlertSilenced", { noun: "alert", times: [] }],
   ["AlertUnsilenced", { noun: "alert", times: [] }],
   ["AlertForgotten", { noun: "alert", times: [] }],
+  ["AlertExplained", { noun: "alert", times: [] }],
   ["SilenceSet", { noun: "silence", times: ["until"] }],
   ["SilenceEnded", { noun: "silence", times: [] }],
   ["ThresholdsSet", { noun: "threshold", times: [] }],

@@ -561,6 +561,9 @@ export const clientRoutes = {
   outages: {
     list: "GET /v1/outages",
   },
+  findings: {
+    list: "GET /v1/findings",
+  },
   verdict: {
     get: "GET /v1/verdict",
   },
@@ -726,6 +729,7 @@ export interface DeclaredGroups {
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   hostChecks: typeof import("../maintenance/host-check/routes.ts").hostCheckRoutes;
   outages: typeof import("../delivery/outage/routes.ts").outageRoutes;
+  findings: typeof import("../monitoring/finding/routes.ts").findingRoutes;
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;

@@ -1,27 +1,33 @@
 /** How a noun says what is wrong with its things. Each condition becomes a built-in alert rule (docs/internals/monitoring/alerts.md). */
+import type { ApiAction, Remedy } from "./remedy.ts";
 import type { World } from "./world.ts";
 
 export const severities = ["warning", "critical"] as const;
 export type Severity = (typeof severities)[number];
 
-/** A request that does what the command does. `asks` names a field of the body that the person must fill with a reason. */
-export interface ApiAction {
-  readonly label: string;
-  readonly method: "POST";
-  readonly path: string;
-  readonly body: Readonly<Record<string, string | number | boolean>> | null;
-  readonly asks: string | null;
-}
+/** What a finding harms, the worst first. Findings are listed in this order. */
+export const effects = ["data", "visitors", "redundancy", "other"] as const;
+export type Effect = (typeof effects)[number];
 
+export type { ApiAction };
+
+/** What a condition says of one subject. The evaluator adds the subject and the onset. */
 export interface Finding {
   /** One sentence that names the thing. Leave out ages and counters: each new text is an event. */
   readonly summary: string;
-  /** What to type, and when that is right. */
-  readonly next: { readonly when: string; readonly command: string };
+  /** The first remedy: the one that keeps the data and serves again. */
+  readonly next: Remedy;
+  /** Up to four further remedies, the cheapest first. */
+  readonly alternatives?: readonly Remedy[];
+  /** Default: the condition's. */
+  readonly effect?: Effect;
+  /** Where the trouble begins, such as {@link nodeOrigin}. Findings with the same origin are shown as one. */
+  readonly origin?: string;
   /** Default: the rule's. */
   readonly severity?: Severity;
   /** The cluster does not go on by itself. */
   readonly needsPerson?: boolean;
+  /** Short for `next.action`. */
   readonly action?: ApiAction;
 }
 
@@ -31,19 +37,26 @@ export interface Condition<R = unknown> {
   /** Completes "fires when …". */
   readonly about: string;
   readonly severity: Severity;
+  /** Default: "other". */
+  readonly effect?: Effect;
   /** How long it must hold before the alert fires. */
   readonly forMs: number;
   /** While it holds or is unknown it is also checked this often: for one that time alone can end or decide. */
   readonly recheckMs?: number;
+  /** The cluster times at which time alone changes the verdict. The subject is checked again at the next of them. */
+  dueTimes?(this: void, row: R, id: string, world: World): readonly number[];
   /** For a check that reads many rows: as how many checks it counts in a pass. */
   readonly cost?: (world: World, id: string) => number;
   /** A second noun whose ids are subjects too. `check` may then get its row. */
   readonly alsoOf?: string;
   /** Not used: a change of anything that `check` has read checks the thing again. Conditions up to 0.7.0 have it. */
   readonly wokenBy?: Readonly<Record<string, (world: World, id: string) => readonly string[]>>;
-  /** Null: all is well. "unknown" neither raises nor resolves. What depends on `now` alone is seen at the next sweep. */
+  /** Null: all is well. "unknown" neither raises nor resolves. What `now` alone can raise needs `dueTimes`. */
   check(this: void, row: R, id: string, world: World, now: number): Finding | "unknown" | null;
 }
+
+/** The origin of all that follows from the loss of this node. */
+export const nodeOrigin = (node: string): string => `node/${node}`;
 
 export const post = (label: string, path: string, body: ApiAction["body"] = null, asks: string | null = null): ApiAction => ({
   label,

@@ -1,5 +1,6 @@
 import type { Domain } from "../kernel/domain.ts";
 import { alert, silence } from "./alert/nouns.ts";
+import { findingRoutes } from "./finding/routes.ts";
 import { verdictRoutes } from "./health/routes.ts";
 import { logSink, logSinkGrant } from "./log-sink/log-sink.ts";
 import { metricsExport } from "./metrics-export/metrics-export.ts";
@@ -13,5 +14,5 @@ import { whyRoutes } from "./why/routes.ts";
 export const monitoringDomain: Domain = {
   nouns: [metricsExport, alert, silence, threshold, receiver, logSink],
   secretGrants: [logSinkGrant],
-  routes: [verdictRoutes, overviewRoutes, telemetryRoutes, whyRoutes, metricsTargetRoutes],
+  routes: [findingRoutes, verdictRoutes, overviewRoutes, telemetryRoutes, whyRoutes, metricsTargetRoutes],
 };

@@ -9,7 +9,7 @@ import { ChangeFeed } from "../../kernel/subscriptions/change-feed.ts";
 import { recordingWorld } from "../../kernel/subscriptions/recording-world.ts";
 import { SubjectReads } from "../../kernel/subscriptions/subject-reads.ts";
 import { byName, type World } from "../../kernel/world.ts";
-import { withNames } from "./named-finding.ts";
+import { checkCondition } from "../finding/named-finding.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import { rankSeverity } from "./streaks.ts";
 import { VerdictAudit, type Verdict } from "./verdict-audit.ts";
@@ -207,8 +207,7 @@ export class ConditionEvaluator extends RuleEvaluator {
     if (row === undefined) return null;
     if ("check" in condition) {
       this.#reads.subject = subject;
-      const found = condition.check(row, subject, this.#recorded, clusterNow);
-      return found === null || found === "unknown" ? found : withNames(this.#recorded, this.noun, subject, found);
+      return checkCondition(this.#recorded, condition, { id: subject, row }, clusterNow);
     }
     const faults = this.#reports.get(subject);
     if (faults === undefined) return "unknown";

@@ -14,7 +14,6 @@
  *
  * If two lines are due, the upper one wins.
  */
-import type { Statement } from "../alert/events.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 
 /** Healthy, warning, critical. An alert that does not fire has the rank healthy. */
@@ -52,6 +51,11 @@ export class Streaks {
 
   constructor(now: number) {
     this.seenAt = now;
+  }
+
+  /** Since when the subject has not been healthy. */
+  get breachedSince(): StreakStart {
+    return this.#atLeastWarningSince;
   }
 
   /** Records an observation. `breach` is null for a healthy subject. */
@@ -96,21 +100,4 @@ const beginOrContinue = (since: StreakStart, now: number): number => Math.min(si
 export function rankSeverity(severity: Severity | undefined): Rank {
   if (severity === undefined) return healthy;
   return severity === "warning" ? warning : critical;
-}
-
-/** Findings quote programs and vendors, so they may hold any text. Each text of a statement is one line of limited length. */
-export const statementFrom = ({ summary, next, needsPerson = false, action }: Finding, severity: Severity): Statement => ({
-  severity,
-  summary: toShortLine(summary, 400),
-  next: { when: toShortLine(next.when, 200), command: toShortLine(next.command, 400) },
-  needsPerson,
-  action: action ?? null,
-});
-
-/** Each run of control characters, line breaks and marks of text direction becomes one space. A line that is too long ends in "…". */
-function toShortLine(text: string, charsMax: number): string {
-  const line = text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]+/gu, " ");
-  const shortLine = line.length > charsMax ? `${line.slice(0, charsMax - 1)}…` : line;
-  // The cut may have split a surrogate pair.
-  return shortLine.toWellFormed();
 }

@@ -3,10 +3,19 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { dueIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { AcknowledgeAlerts, EndSilence, ForgetAlert, JudgeAlerts, SilenceAlerts, type Firing } from "./commands.ts";
+import { AcknowledgeAlerts, EndSilence, ExplainAlert, ForgetAlert, JudgeAlerts, SilenceAlerts, type Firing } from "./commands.ts";
 import * as events from "./events.ts";
 import { alertId, matches } from "./names.ts";
-import { alerts, firingAlerts, firingRow, isCovered, resolvedKeptMs, silencePatterns, silences, statementOf } from "./state.ts";
+import {
+  alerts,
+  firingAlerts,
+  firingRow,
+  isCovered,
+  resolvedKeptMs,
+  silencePatterns,
+  silences,
+  storedStatementOf,
+} from "./state.ts";
 
 const silencesMax = 200;
 
@@ -27,6 +36,11 @@ export const alertRules = [
       ],
     };
   }),
+  ExplainAlert.decidedBy((world, { id, since, cause }) => {
+    const row = firingRow(world, id);
+    const isChange = row?.since === since && !isSameJson(row.cause ?? null, cause);
+    return { events: isChange ? [events.AlertExplained.of(id, { cause })] : [] };
+  }),
   ForgetAlert.decidedBy((world, { id }, { at }) => ({
     events: at < (world.get(alerts, id)?.row.resolved?.at ?? Infinity) + resolvedKeptMs ? [] : [events.AlertForgotten.of(id, {})],
   })),
@@ -44,12 +58,13 @@ const matching = (world: World, pattern: string) => firingAlerts(world).filter((
 
 function makeFiring(world: World, id: string, wanted: Firing, noun: string, patterns: readonly string[]): readonly DomainEvent[] {
   const row = firingRow(world, id);
-  const statement = statementOf(wanted);
-  const { subjects } = wanted;
+  const statement = storedStatementOf(wanted);
+  const { subjects, heldMs } = wanted;
   if (row === undefined)
     return [
       events.AlertRaised.of(id, {
         ...statement,
+        ...(heldMs !== undefined && { heldMs }),
         noun,
         silenced: isCovered(patterns, id),
         ...(subjects && { subjects: subjects.toSorted() }),
@@ -60,7 +75,7 @@ function makeFiring(world: World, id: string, wanted: Firing, noun: string, patt
   const added = [...after].filter((one) => !before.has(one));
   const removed = row.subjects.filter((one) => !after.has(one));
   if (added.length + removed.length > 0) return [events.AlertChanged.of(id, { ...statement, added, removed })];
-  return isSameJson(statementOf(row), statement) ? [] : [events.AlertChanged.of(id, statement)];
+  return isSameJson(storedStatementOf(row), statement) ? [] : [events.AlertChanged.of(id, statement)];
 }
 
 export const silenceRules = [

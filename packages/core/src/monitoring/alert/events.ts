@@ -1,8 +1,11 @@
 import * as Schema from "effect/Schema";
-import { severities } from "../../kernel/condition.ts";
+import { effects, severities } from "../../kernel/condition.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
-import { listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { between, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { costKinds } from "../../kernel/remedy.ts";
+import { Cause } from "./cause.ts";
+import { remediesMax } from "./names.ts";
 
 export const summaryCharsMax = 400;
 export const subjectsMax = 20_000;
@@ -34,7 +37,25 @@ export const statement = {
   needsPerson: Schema.Boolean,
   action: Schema.NullOr(Action),
 };
-export type Statement = Schema.Struct<typeof statement>["Type"];
+
+export const Remedy = Schema.Struct({
+  ...Next.fields,
+  cost: Schema.optionalKey(Schema.Struct({ kind: Schema.Literals(costKinds), text: text(200) })),
+  action: Schema.optionalKey(Action),
+});
+export const Effect = Schema.Literals(effects);
+
+/** What is stored. `detail` needs the feature `findings`. Its first remedy is the statement's `next`. */
+export const storedStatement = {
+  ...statement,
+  detail: Schema.optionalKey(
+    Schema.Struct({ effect: Effect, origin: Schema.NullOr(text(300)), remedies: listOf(Remedy, remediesMax) }),
+  ),
+};
+export type Statement = Schema.Struct<typeof storedStatement>["Type"];
+
+/** For how long the finding had held when its alert was raised. It needs the feature `findings`. */
+export const HeldMs = Schema.optionalKey(between(0, Number.MAX_SAFE_INTEGER));
 
 /**
  * Why an alert was resolved. `well`: the subject was seen healthy. `gone`: the subject was removed, or the rule no longer covers it.
@@ -49,18 +70,30 @@ const first = { v: 1, level: levelFor("alerts") } as const;
 export const AlertRaised = defineEvent({
   ...first,
   type: "AlertRaised",
-  fields: { ...statement, noun: text(40), silenced: Schema.Boolean, subjects: Schema.optionalKey(Subjects) },
+  fields: {
+    ...storedStatement,
+    heldMs: HeldMs,
+    noun: text(40),
+    silenced: Schema.Boolean,
+    subjects: Schema.optionalKey(Subjects),
+  },
 });
 export const AlertChanged = defineEvent({
   ...first,
   type: "AlertChanged",
-  fields: { ...statement, added: Schema.optionalKey(Subjects), removed: Schema.optionalKey(Subjects) },
+  fields: { ...storedStatement, added: Schema.optionalKey(Subjects), removed: Schema.optionalKey(Subjects) },
 });
 export const AlertResolved = defineEvent({ ...first, type: "AlertResolved", fields: { why: Resolution } });
 export const AlertAcknowledged = defineEvent({ ...first, type: "AlertAcknowledged", fields: { note: Note } });
 export const AlertSilenced = defineEvent({ ...first, type: "AlertSilenced", fields: {} });
 export const AlertUnsilenced = defineEvent({ ...first, type: "AlertUnsilenced", fields: {} });
 export const AlertForgotten = defineEvent({ ...first, type: "AlertForgotten", fields: {} });
+export const AlertExplained = defineEvent({
+  v: 1,
+  level: levelFor("findings"),
+  type: "AlertExplained",
+  fields: { cause: Cause },
+});
 
 export const alertEvents = [
   AlertRaised,
@@ -70,6 +103,7 @@ export const alertEvents = [
   AlertSilenced,
   AlertUnsilenced,
   AlertForgotten,
+  AlertExplained,
 ];
 export type AlertEvent = EventOf<(typeof alertEvents)[number]>;
 

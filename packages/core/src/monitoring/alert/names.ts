@@ -3,6 +3,7 @@
 /** This many subjects of a rule get an alert each. The others share one alert, called the overflow. */
 export const separateMax = 100;
 export const overflowSubject = "+more";
+export const remediesMax = 5;
 
 export const alertId = (rule: string, subject: string): string => `${rule}:${subject}`;
 export const ruleOf = (id: string): string => id.slice(0, id.indexOf(":"));

@@ -4,6 +4,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { AlertChanged, AlertEvent, AlertRaised, Resolution, SilenceEvent, Statement } from "./events.ts";
 import { matches, ruleOf } from "./names.ts";
+import type { Cause } from "./cause.ts";
 
 /** The time from a raise to its resolution. */
 export interface Episode {
@@ -32,6 +33,9 @@ export interface Move extends NotifiableChange {
 export interface AlertRow extends Statement, Episode {
   /** The noun of its subject. */
   readonly noun: string;
+  /** How long before `since` the finding began. */
+  readonly heldMs?: number;
+  readonly cause?: Cause;
   readonly silenced: boolean;
   /** The latest change that is worth a notification: the alert was raised, became critical, or its silence ended. */
   readonly news: NotifiableChange;
@@ -91,6 +95,8 @@ export function evolveAlert(row: AlertRow | undefined, event: AlertEvent, contex
       const news = row.acknowledged === null ? { index, at, severity: row.severity } : row.news;
       return { ...row, silenced: false, audible: worse(row.audible, row.severity), news };
     }
+    case "AlertExplained":
+      return { ...row, cause: event.cause };
     case "AlertForgotten":
       return undefined;
     default:
@@ -106,11 +112,17 @@ export const statementOf = ({ severity, summary, next, needsPerson, action }: St
   action,
 });
 
+export const storedStatementOf = (stated: Statement): Statement => ({
+  ...statementOf(stated),
+  ...(stated.detail && { detail: stated.detail }),
+});
+
 function raised(before: AlertRow | undefined, event: typeof AlertRaised.Type, { index, at }: EventContext): AlertRow {
   if (before?.resolved === null) throw new Error(`alert ${event.id} is raised twice`);
-  const { severity, noun, silenced, subjects = [] } = event;
+  const { severity, noun, silenced, heldMs, subjects = [] } = event;
   return {
-    ...statementOf(event),
+    ...storedStatementOf(event),
+    ...(heldMs !== undefined && { heldMs }),
     noun,
     since: at,
     peak: severity,
@@ -138,7 +150,7 @@ function changed(row: AlertRow, event: typeof AlertChanged.Type, { index, at }: 
   const hasRisen = row.severity === "warning" && severity === "critical";
   return {
     ...row,
-    ...statementOf(event),
+    ...storedStatementOf(event),
     peak: worse(row.peak, severity),
     audible: row.silenced ? row.audible : worse(row.audible, severity),
     subjects: [...others(row.subjects), ...added].toSorted(),

@@ -3,14 +3,9 @@
  * members. What is not known to be theirs is left out.
  */
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { visibleService } from "../../delivery/application/state.ts";
-import { serviceOf } from "../../delivery/release/release.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { byName, type World } from "../../kernel/world.ts";
-import { maySeeOperation } from "../../maintenance/operation/state.ts";
-import { gitSources } from "../../sources/git-source/state.ts";
-import { ownedSince } from "../../workloads/tenant/tenant-visibility.ts";
 import { showFiring } from "../alert/show.ts";
 import type { Verdict } from "../health/shapes.ts";
 import { countAlerts, reasonsOfAlerts } from "../health/verdict.ts";
@@ -18,6 +13,7 @@ import { buildReason, withStatus } from "../health/wording.ts";
 import { listOperations, operationSources } from "./operations.ts";
 import { splitThing, type NodeChanges, type Viewpoint } from "./overview-builder.ts";
 import type { NodeLine, Operation, OverviewParts } from "./shapes.ts";
+import { maySeeThing } from "../finding/visibility.ts";
 
 /**
  * The nouns behind what a tenant's people may read. They hear that a row of these has changed, whoever's it is: one that is gone has no
@@ -52,7 +48,7 @@ export class TenantOverviewBuilder {
     // Those that run are described again: they are few, and read rows of other nouns.
     for (const thing of [...(changed ?? all()), ...this.#operations.keys()]) {
       const [noun, id] = splitThing(thing);
-      const isOwn = this.#owns(noun, id);
+      const isOwn = maySeeThing(this.#world, this.#reader, { noun, id });
       const operation = isOwn && operationNouns.includes(noun) ? operationSources.get(noun)?.(this.#world, id) : null;
       if (operation == null) this.#operations.delete(thing);
       else this.#operations.set(thing, operation);
@@ -75,7 +71,7 @@ export class TenantOverviewBuilder {
   }
 
   #verdict(head: Pick<Verdict, "index" | "cluster" | "member" | "leader">): Verdict {
-    const firing = showFiring(this.#world).filter(({ thing }) => thing !== null && this.#owns(thing.noun, thing.id));
+    const firing = showFiring(this.#world).filter(({ thing }) => maySeeThing(this.#world, this.#reader, thing));
     const holds = head.leader !== null;
     const verdict = withStatus({
       ...head,
@@ -84,15 +80,6 @@ export class TenantOverviewBuilder {
       alerts: countAlerts(firing),
     });
     return verdict.status === "healthy" ? { ...verdict, headline: `tenant ${tenantOf(this.#reader)} has no alert` } : verdict;
-  }
-
-  #owns(noun: string, id: string): boolean {
-    const world = this.#world;
-    const reader = this.#reader;
-    if (noun === "deployment") return visibleService(world, reader, serviceOf(id)) !== undefined;
-    if (noun === "operation") return maySeeOperation(world, reader, id);
-    if (noun === gitSources.name) return world.get(gitSources, id)?.row.spec.tenant === tenantOf(reader);
-    return ownedSince(world, reader, noun, id) !== undefined;
   }
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { ServiceDeclared } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
-import { withNames } from "../../monitoring/alert-evaluation/named-finding.ts";
+import { withNames } from "../../monitoring/finding/named-finding.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { operator } from "../../testing/rules-bench.ts";

@@ -1,0 +1,67 @@
+/** The one list of what is wrong (docs/internals/monitoring/alerts.md). A finding that has lasted for its rule's time is stored as an alert. */
+import type { Identity } from "../../kernel/event.ts";
+import { argumentsOf } from "../../kernel/remedy.ts";
+import { byName, type World } from "../../kernel/world.ts";
+import type { Statement } from "../alert/events.ts";
+import { alertId, ruleOf } from "../alert/names.ts";
+import { showAlert } from "../alert/show.ts";
+import { firingAlerts, type Alert } from "../alert/state.ts";
+import type { Conditions } from "../alert-rule/rules.ts";
+import { checkCondition } from "./named-finding.ts";
+import { orderByEffect } from "./order.ts";
+import type { FindingShown } from "./shapes.ts";
+import { statementFrom } from "./statement.ts";
+import { maySeeThing } from "./visibility.ts";
+
+type Thing = NonNullable<FindingShown["thing"]>;
+
+/** The findings that fire and that the reader may see, in the order of their effect. */
+export const listFindings = (world: World, reader: Identity): readonly FindingShown[] =>
+  orderByEffect(
+    firingAlerts(world)
+      .map(showFinding)
+      .filter(({ thing }) => maySeeThing(world, reader, thing)),
+  );
+
+/** All that is wrong with one thing: what fires, and what its conditions find now. The caller checks who may see the thing. */
+export function findingsOf(world: World, conditions: Conditions, thing: Thing, now: number): readonly FindingShown[] {
+  const own = [...conditions.values()].filter(
+    (each) => each.noun === thing.noun || ("alsoOf" in each && each.alsoOf === thing.noun),
+  );
+  const isOwn = ({ id, row }: Alert): boolean =>
+    id === alertId(ruleOf(id), thing.id) && (row.noun === thing.noun || own.some(({ name }) => name === ruleOf(id)));
+  const firing = firingAlerts(world).filter(isOwn).map(showFinding);
+  const subject = world.get(byName(thing.noun), thing.id);
+  const pending = own.flatMap((condition) => {
+    if (subject === undefined || !("check" in condition) || firing.some(({ rule }) => rule === condition.name)) return [];
+    const found = checkCondition(world, condition, subject, now);
+    if (found === null || found === "unknown") return [];
+    return showPending(condition.name, thing, statementFrom(found, found.severity ?? condition.severity));
+  });
+  return orderByEffect([...firing, ...pending]);
+}
+
+export function showFinding(alert: Alert): FindingShown {
+  const { id, rule, thing, since, silenced, acknowledged, count } = showAlert(alert);
+  const { heldMs = 0, cause = null } = alert.row;
+  const stored = { onset: since - heldMs, cause, silenced, acknowledged: acknowledged !== null, count };
+  return { id, rule, thing, state: "firing", ...showStatement(id, alert.row), ...stored };
+}
+
+function showPending(rule: string, thing: Thing, statement: Statement): FindingShown {
+  const id = alertId(rule, thing.id);
+  const unstored = { onset: null, cause: null, silenced: false, acknowledged: false, count: 1 };
+  return { id, rule, thing, state: "pending", ...showStatement(id, statement), ...unstored };
+}
+
+function showStatement(id: string, { severity, summary, needsPerson, next, action, detail }: Statement) {
+  const remedies = detail?.remedies ?? [{ ...next, ...(action && { action }) }];
+  return {
+    effect: detail?.effect ?? "other",
+    severity,
+    summary,
+    remedies: remedies.map((remedy) => ({ ...remedy, arguments: argumentsOf(remedy.command) })),
+    needsPerson,
+    origin: detail?.origin ?? id,
+  };
+}

@@ -1,0 +1,40 @@
+/** Findings as the API shows them. */
+import * as Schema from "effect/Schema";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { Cause } from "../alert/cause.ts";
+import { Effect, Remedy, Severity } from "../alert/events.ts";
+import { Thing } from "../alert/shapes.ts";
+
+const { NullOr, String: Text, Struct } = Schema;
+
+/** `arguments` are the words of `command`, the program first. */
+export const RemedyShown = named("Remedy", Struct({ ...Remedy.fields, arguments: Schema.Array(Text) }));
+export type RemedyShown = typeof RemedyShown.Type;
+
+export const FindingShown = named(
+  "Finding",
+  Struct({
+    /** RULE:SUBJECT, which is also the id of its alert. */
+    id: Text,
+    rule: Text,
+    thing: Thing,
+    /** `pending`: it holds now, but has not lasted for its rule's time. */
+    state: Schema.Literals(["pending", "firing"]),
+    /** When it began. Null while it is pending. */
+    onset: NullOr(Count),
+    effect: Effect,
+    severity: Severity,
+    summary: Text,
+    /** The first keeps the data and serves again. */
+    remedies: Schema.Array(RemedyShown),
+    needsPerson: Schema.Boolean,
+    /** Findings with one cause have the same origin. */
+    origin: Text,
+    cause: NullOr(Cause),
+    silenced: Schema.Boolean,
+    acknowledged: Schema.Boolean,
+    /** 1, or the number of an overflow's subjects. */
+    count: Count,
+  }),
+);
+export type FindingShown = typeof FindingShown.Type;
