@@ -17,6 +17,7 @@ import { commandsByMachine } from "../metal/machine/commands.ts";
 import { nodeBootstrapCommand } from "../bundles/bootstrap/commands.ts";
 import { sinkCommands, sinkGroup } from "../sites/audit-sink/commands.ts";
 import { replaceCommands } from "./replace/commands.ts";
+import { recoverNodeCommand } from "./dead-node/commands.ts";
 
 export const cluster: Domain = {
   heading: "Cluster",
@@ -46,6 +47,7 @@ export const cluster: Domain = {
     ...tokenCommands,
     ...agentCommands,
     ...agentHostCommands,
+    recoverNodeCommand,
     ...replaceCommands,
     ...hostCommands,
     ...cloudCommands,

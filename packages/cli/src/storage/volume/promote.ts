@@ -8,6 +8,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume } from "../../base/placement/volumes.ts";
+import type { Session } from "./backup-api.ts";
 
 /** `aether volume promote ID`. */
 export const run: Run = (call, shell) =>
@@ -23,18 +24,7 @@ export const run: Run = (call, shell) =>
     const options = once({ body: { maxLossMs: promotable ? (lossMs ?? 0) : 0 } });
     const { index } = await clientOf(api).workloads.promoteVolume(id, options);
     const promoted = !call.switched("detach");
-    if (promoted) {
-      const progress = follow(shell);
-      const waiting = `${node} unpacks and verifies its copy`;
-      progress.say(waiting);
-      const withinMs = call.duration("timeout") ?? 1_800_000;
-      const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {
-        const volume = await requireVolume(api, id);
-        return volume.replication?.promoting === true ? { waiting } : { ready: volume };
-      }).finally(() => progress.end());
-      const why = after.replication?.fault ?? `${from} is back, or ${node} has left`;
-      if (after.node !== node) throw new Failure(exit.failed, `${id} stays on ${from}: ${why}`, hint);
-    }
+    if (promoted) await awaitPromotion({ api, call, shell }, id, from, node);
     printResult(
       call,
       shell,
@@ -43,3 +33,22 @@ export const run: Run = (call, shell) =>
     );
     return exit.done;
   });
+
+export async function awaitPromotion(
+  { api, call, shell }: Omit<Session, "context">,
+  id: string,
+  from: string,
+  node: string | null,
+): Promise<void> {
+  const hint = `see: aether volume show ${id}`;
+  const progress = follow(shell);
+  const waiting = `${node} unpacks and verifies its copy`;
+  progress.say(waiting);
+  const withinMs = call.duration("timeout") ?? 1_800_000;
+  const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {
+    const volume = await requireVolume(api, id);
+    return volume.replication?.promoting === true ? { waiting } : { ready: volume };
+  }).finally(() => progress.end());
+  const why = after.replication?.fault ?? `${from} is back, or ${node} has left`;
+  if (after.node !== node) throw new Failure(exit.failed, `${id} stays on ${from}: ${why}`, hint);
+}

@@ -1,0 +1,80 @@
+/**
+ * Chooses from where a lost volume comes back. It reads only answers of the API, so that the command and the dashboard show the same plan.
+ * The first source that fits is taken:
+ *
+ * 1. A current synchronous copy, which loses nothing.
+ * 2. The other instances of its group. A member with old data would contradict what it has acknowledged to them.
+ * 3. The newer of the replica and the last backup.
+ */
+import { spanText } from "../../kernel/text/span-text.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import type { Backup } from "../job/shapes.ts";
+import type { VolumeShown } from "../volume/shapes.ts";
+
+export type RecoverySource =
+  | { readonly kind: "copy"; readonly node: string }
+  | { readonly kind: "replica"; readonly node: string; readonly at: number }
+  | { readonly kind: "backup"; readonly backup: string; readonly at: number }
+  /** Each way on gives up data that the volume's node may still have, so a person takes it by the volume's name. */
+  | { readonly kind: "none"; readonly why: string; readonly command: string };
+
+export interface VolumeRecovery {
+  readonly volume: string;
+  /** As people write it. */
+  readonly name: string;
+  readonly source: RecoverySource;
+}
+
+export interface Survivors {
+  /** Oldest first. */
+  readonly backups: readonly Pick<Backup, "id" | "at">[];
+  readonly answeringNodes: readonly string[];
+  /** Its workload has `[peers]`, and a ready instance on another node. */
+  readonly hasReadyPeers: boolean;
+}
+
+type LostVolume = Pick<VolumeShown, "id" | "fullName" | "replication" | "copies">;
+
+/** Shared storage outlives a node. */
+export const isLostWith = (node: string, volume: VolumeShown): boolean =>
+  volume.node === node && !volume.deleting && !isShared(volume.driver);
+
+export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRecovery {
+  return { volume: volume.id, name: volume.fullName ?? volume.id, source: chooseSource(volume, survivors) };
+}
+
+function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: Survivors): RecoverySource {
+  const { backups, answeringNodes, hasReadyPeers } = survivors;
+  const otherCopies = copies.slice(1).filter(({ node }) => answeringNodes.includes(node));
+  const current = otherCopies.find(({ state }) => state === "current");
+  if (current !== undefined) return { kind: "copy", node: current.node };
+  const [behind] = otherCopies;
+  if (behind !== undefined)
+    return {
+      kind: "none",
+      why: `its copy on ${behind.node} may be behind`,
+      command: `aether volume choose ${id} ${behind.node}`,
+    };
+
+  const remove = `aether volume remove ${id}`;
+  if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
+
+  const backup = backups.at(-1);
+  if (replication?.node != null && replication.asOf !== null) {
+    const { node, asOf, maxLossMs } = replication;
+    const isNewest = asOf >= (backup?.at ?? 0);
+    // With `max_loss` the cluster may promote the replica by itself, and a restore would then replace new writes.
+    if (answeringNodes.includes(node) && (isNewest || maxLossMs !== null)) return { kind: "replica", node, at: asOf };
+    if (backup === undefined)
+      return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
+  }
+  if (backup !== undefined) return { kind: "backup", backup: backup.id, at: backup.at };
+  return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
+}
+
+export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
+  if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
+  if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
+  const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
+  return `${name}: from ${origin}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
+}
