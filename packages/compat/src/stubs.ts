@@ -13,6 +13,14 @@ const fileIn = (folder: string, module: string): string => join(packages, `${mod
 /** Lets a program that imports any stub pass names to a `World`. Our tsconfig.json maps the module away, so our code cannot. */
 const plainNames = 'import type {} from "@aether/core/plain-names";\n';
 
+const releasedTypeMembers = `import type {} from "../../compat/src/core/kernel/controller.ts";
+declare module "../src/kernel/world.ts" {
+  interface PlainNames {
+    allowed: true;
+  }
+}
+`;
+
 const releasedNounsWithController = [
   "core/agent-token/agent-token#agentToken",
   "core/agent/agent#agent",
@@ -37,6 +45,7 @@ const releasedNounsWithController = [
 /** The function of watches.ts through which the export goes, if it is or has a controller. */
 function findWatchesAdapter(module: string, name: string): string | undefined {
   if (releasedNounsWithController.includes(`${module}#${name}`)) return "withWatchingController";
+  if (name === "fromPure") return "withWatches";
   return /^[a-z]\w*Controllers?$/.test(name) && name !== "startControllers" ? "withWatches" : undefined;
 }
 
@@ -74,10 +83,7 @@ export function writeStubs(): void {
     const text = [plainNames, ...reexport("export", values[specifier]), ...reexport("export type", types[specifier])].join("");
     writeStub(stub, text);
   }
-  writeStub(
-    fileIn(".compat", "core/plain-names"),
-    'export {};\ndeclare module "../src/kernel/world.ts" {\n  interface PlainNames {\n    allowed: true;\n  }\n}\n',
-  );
+  writeStub(fileIn(".compat", "core/plain-names"), releasedTypeMembers);
 }
 
 /** Unchanged stubs keep their times, so that caches hold and a program that loads them meanwhile never reads half of one. */

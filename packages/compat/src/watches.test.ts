@@ -3,6 +3,7 @@ import { backupControllers } from "@aether/node/backup/passes";
 import { expect, it } from "vitest";
 import { registry } from "@aether/core/registry";
 import { secretVersion } from "@aether/core/secret-version/secret-version";
+import { fromPure, type NodeController } from "@aether/node/runner/controller";
 import { Liveness, type LivenessPorts } from "@aether/node/sessions/liveness";
 
 const pass = (): Promise<void> => Promise.resolve();
@@ -17,4 +18,9 @@ it("so do those of released nouns, of the registry and of a class", () => {
   expect(secretVersion.controller?.watches).toContain("secret");
   expect(registry.nouns.find(({ name }) => name === "agent")?.controller?.watches).toContain("agent");
   expect(new Liveness({ timers: { now: () => 0 } } as LivenessPorts).watches).toContain("agent");
+});
+
+it("a pure controller keeps its own list on a node", () => {
+  const controller: NodeController = fromPure({ name: "own", watches: ["setting"], reconcile: () => [] });
+  expect(controller.watches.slice()).toEqual(["setting"]);
 });

@@ -4,8 +4,8 @@ import { power as ofNodes } from "../../fencing/power/power.ts";
 import { virtualMediaController } from "./controller.ts";
 import { machinePowerRoutes } from "./routes.ts";
 
-export const power: Noun = {
+export const power = {
   ...ofNodes,
   controller: virtualMediaController,
   routes: [...(ofNodes.routes ?? []), machinePowerRoutes],
-};
+} as Noun;
