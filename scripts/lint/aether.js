@@ -208,6 +208,7 @@ const ownHttpClients = [
   "kubernetes/src/base/http.ts",
   "node/src/agent/workloads/artifacts/cache.ts",
   "node/src/agent/delivery/ingress/builtin/",
+  "node/src/agent/delivery/ingress/repeat-request.ts",
   "node/src/agent/maintenance/rollout/host-health.ts",
   "node/src/agent/workloads/resources/health-check.ts",
   "node/src/agent/workloads/runtime/container/docker/api.ts",

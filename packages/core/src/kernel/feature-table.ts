@@ -217,6 +217,7 @@ export const featureTable = {
   createdResources: { level: 8, title: "load balancers that Aether creates" },
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },
   resticOfCopies: { level: 8, agents: true, title: "DRBD copies on nodes that can back them up" },
+  clientCounts: { level: 8, title: "counts of requests by client" },
   pruneServing: { level: 8, title: "git sources that prune services without approval" },
   cloudPools: { level: 8, title: "pools of agents in the cluster file" },
   cloudReplacement: { level: 8, title: "replacements of cloud machines" },

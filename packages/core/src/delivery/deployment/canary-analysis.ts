@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
+import { withoutEachClient } from "../routing/clients.ts";
 import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
 import type { Traffic } from "../routing/traffic-shape.ts";
 
@@ -52,15 +53,49 @@ const hungByChance = 2;
 /** A fresh process is slower by a few milliseconds, which nobody notices. */
 const slowMsMin = 20;
 
+const gravity: Readonly<Record<Judgement["verdict"], number>> = {
+  broken: 2,
+  worse: 1,
+  "little-traffic": 0,
+  "stable-unhealthy": 0,
+  fine: 0,
+};
+
 /**
- * Both tallies must cover the same time and the same proxies. The first verdict that applies wins:
+ * Both tallies must cover the same time and the same proxies. A verdict against the candidate must also hold without the errors that both
+ * releases share, and without the requests of any one client. Otherwise the mildest of those verdicts counts. The counts stay whole.
+ */
+export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
+  const judgement = compareSides(stableTraffic, candidateTraffic, limits);
+  if (gravity[judgement.verdict] === 0) return judgement;
+  const { requests, errors, sharedErrors = 0 } = candidateTraffic;
+  const shared = Math.min(sharedErrors, errors, requests);
+  const remainders = [
+    {
+      without: `${shared} errors that both releases share`,
+      traffic: { ...candidateTraffic, requests: requests - shared, errors: errors - shared },
+    },
+    ...withoutEachClient(candidateTraffic, stableTraffic).map((traffic) => ({ without: "one client's requests", traffic })),
+  ];
+  let { verdict, why } = judgement;
+  for (const { without, traffic } of remainders) {
+    const milder = compareSides(stableTraffic, traffic, limits);
+    if (gravity[milder.verdict] >= gravity[verdict]) continue;
+    verdict = milder.verdict;
+    why = `${milder.why}, not counting ${without}`;
+  }
+  return { ...judgement, verdict, why };
+}
+
+/**
+ * The first verdict that applies wins:
  * - `broken`: the candidate fails a large share of requests, and the stable side does not;
  * - `worse`: it has significantly more failed, slow or hung requests than are tolerated;
  * - `little-traffic`: it has had too few requests to pass;
  * - `stable-unhealthy`: it is no worse, but both sides exceed the blueprint's limits;
  * - `fine`.
  */
-export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
+function compareSides(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
   // Without a baseline, the blueprint's limits take the stable side's place.
   const hasBaseline = stableTraffic.requests >= requestsMin;
   const p95 = latencyQuantileMs(stableTraffic, 0.95);

@@ -4,3 +4,8 @@
 export const wholeWeight = 10_000;
 export const sidesMax = 8;
 export const drainingMax = 2_000;
+
+/** The entrances count requests in so many groups of clients. */
+export const clientGroups = 8;
+export const failedPathsMax = 4;
+export const failedPathCharsMax = 80;

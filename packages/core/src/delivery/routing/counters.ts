@@ -1,8 +1,11 @@
 /** The arithmetic of counters. It loads no Schema, so agents and proxies stay small. */
-import type { Traffic } from "./traffic-shape.ts";
+import { failedPathsMax } from "./bounds.ts";
+import type { ClientTraffic, Traffic } from "./traffic-shape.ts";
 import { latencyBoundsMs } from "./latency.ts";
 
 export const trafficTopic = "traffic";
+/** Among the routings of a question, it asks for the fields of feature level 8. An older agent takes it for a routing that it does not have. */
+export const byClientMark = "+clients";
 
 export const noTraffic: Traffic = {
   requests: 0,
@@ -21,4 +24,45 @@ export const addTraffic = (a: Traffic, b: Traffic, times = 1): Traffic => ({
   queued: a.queued + times * b.queued,
   ...((a.unanswered ?? b.unanswered) !== undefined && { unanswered: (a.unanswered ?? 0) + times * (b.unanswered ?? 0) }),
   ...((a.waiting ?? b.waiting) !== undefined && { waiting: (a.waiting ?? 0) + times * (b.waiting ?? 0) }),
+  ...((a.clients ?? b.clients) !== undefined && { clients: addClients(a.clients ?? [], b.clients ?? [], times) }),
+  ...((a.clientErrors ?? b.clientErrors) !== undefined && {
+    clientErrors: (a.clientErrors ?? 0) + times * (b.clientErrors ?? 0),
+  }),
+  ...((a.sharedErrors ?? b.sharedErrors) !== undefined && {
+    sharedErrors: (a.sharedErrors ?? 0) + times * (b.sharedErrors ?? 0),
+  }),
+  ...((a.failedPaths ?? b.failedPaths) !== undefined && {
+    failedPaths: joinPaths(a.failedPaths, times > 0 ? b.failedPaths : []),
+  }),
+});
+
+export const joinPaths = (a: readonly string[] = [], b: readonly string[] = []): readonly string[] =>
+  [...new Set([...a, ...b])].slice(0, failedPathsMax);
+
+const noClient: ClientTraffic = { requests: 0, errors: 0, latency: noTraffic.latency, hung: 0 };
+
+const addClients = (a: readonly ClientTraffic[], b: readonly ClientTraffic[], times: number): readonly ClientTraffic[] =>
+  Array.from({ length: Math.max(a.length, b.length) }, (_, group) => {
+    const own = a[group] ?? noClient;
+    const added = b[group] ?? noClient;
+    return {
+      requests: own.requests + times * added.requests,
+      errors: own.errors + times * added.errors,
+      latency: own.latency.map((count, at) => count + times * (added.latency[at] ?? 0)),
+      hung: own.hung + times * added.hung,
+    };
+  });
+
+/** A difference of two readings can be negative in the fields of feature level 8, as when a request that hung is answered. */
+export const withoutNegatives = ({ clients, sharedErrors, ...traffic }: Traffic): Traffic => ({
+  ...traffic,
+  ...(sharedErrors !== undefined && { sharedErrors: Math.max(0, sharedErrors) }),
+  ...(clients !== undefined && {
+    clients: clients.map(({ requests, errors, latency, hung }) => ({
+      requests: Math.max(0, requests),
+      errors: Math.max(0, errors),
+      latency: latency.map((count) => Math.max(0, count)),
+      hung: Math.max(0, hung),
+    })),
+  }),
 });

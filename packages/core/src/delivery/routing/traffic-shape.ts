@@ -1,7 +1,18 @@
 /** The counters that a proxy keeps for one side of a routing. */
 import * as Schema from "effect/Schema";
-import { Index, listOf } from "../../kernel/fields.ts";
+import { Index, listOf, text } from "../../kernel/fields.ts";
+import { clientGroups, failedPathCharsMax, failedPathsMax } from "./bounds.ts";
 import { latencyBoundsMs } from "./latency.ts";
+
+/** What one group of clients has got. A request that no instance took is no client's error. */
+export const ClientTraffic = Schema.Struct({
+  requests: Index,
+  errors: Index,
+  latency: listOf(Index, latencyBoundsMs.length + 1),
+  /** Its part of `unanswered` and `waiting`. */
+  hung: Index,
+});
+export type ClientTraffic = typeof ClientTraffic.Type;
 
 export const Traffic = Schema.Struct({
   /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
@@ -16,5 +27,13 @@ export const Traffic = Schema.Struct({
   unanswered: Schema.optionalKey(Index),
   /** At this moment: requests whose answer has not begun. Feature level 6. */
   waiting: Schema.optionalKey(Index),
+  /** HTTP requests by the group of the visitor's address. Feature level 8, like the fields below. */
+  clients: Schema.optionalKey(listOf(ClientTraffic, clientGroups)),
+  /** Answers with a status from 400 to 499. */
+  clientErrors: Schema.optionalKey(Index),
+  /** Of a candidate: the errors of requests that the stable release fails too. It can fall. */
+  sharedErrors: Schema.optionalKey(Index),
+  /** Some paths that instances have failed in the last minute. They are visitors' text, and never go into the log. */
+  failedPaths: Schema.optionalKey(listOf(text(failedPathCharsMax), failedPathsMax)),
 });
 export type Traffic = typeof Traffic.Type;

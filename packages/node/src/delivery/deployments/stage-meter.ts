@@ -4,6 +4,7 @@ import type { Deployment } from "@aether/core/internal/delivery/deployment/state
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { serviceOf, workloadName } from "@aether/core/internal/delivery/release/release";
+import { withoutNegatives } from "@aether/core/internal/delivery/routing/counters";
 import { addTraffic, noTraffic, TrafficMeter, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { readRelays } from "../routing/read-relays.ts";
@@ -20,9 +21,13 @@ export async function readStages(
   all: readonly Deployment[],
 ): Promise<readonly (readonly TrafficReading[])[]> {
   const isRouted = ({ row }: Deployment): boolean => row.release.routes.length > 0;
-  const ofEntrances = trafficReader(world, ask)(all.filter(isRouted).map(({ id }) => serviceOf(id)));
+  const ofEntrances = trafficReader(world, ask)(all.filter(isRouted).map(({ id }) => serviceOf(id))).then(withoutPaths);
   return Promise.all(all.map((one) => (isRouted(one) ? ofEntrances : readRelays(world, ask, serviceOf(one.id)))));
 }
+
+/** A stage's first readings go into the log. */
+const withoutPaths = (readings: readonly TrafficReading[]): readonly TrafficReading[] =>
+  readings.map(({ entrance, sides }) => ({ entrance, sides: sides.map(({ failedPaths: _paths, ...counts }) => counts) }));
 
 export class StageMeter {
   readonly #meter: TrafficMeter;
@@ -61,7 +66,7 @@ export class StageMeter {
         unanswered: Math.max(0, unanswered),
         waiting: Math.max(0, added.waiting ?? 0),
       };
-      return { ...counts, inFlight: 0, queued: 0, ...hanging };
+      return withoutNegatives({ ...counts, inFlight: 0, queued: 0, ...hanging });
     };
     return (this.#sums = { stable: sum("stable"), candidate: sum("candidate") });
   }

@@ -1,5 +1,7 @@
 /** The port {@link ReadTraffic} on a member: it asks the live entrances through the members that serve them. */
 import * as Schema from "effect/Schema";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
+import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { SideReading, trafficTopic, type ReadTraffic } from "@aether/core/internal/delivery/routing/traffic";
@@ -7,15 +9,16 @@ import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts"
 
 const withinMs = 800;
 /** The readings of so many routings, with all their sides, fit into one frame. */
-const routingsPerQuestion = 50;
+const routingsPerQuestion = 25;
 const isReading = Schema.is(Schema.Array(SideReading));
 
 export function trafficReader(world: World, ask: (question: Question) => Promise<readonly Reply[]>): ReadTraffic {
   return async (routings) => {
     const names = liveEntrances(world);
     if (names.length === 0 || routings.length === 0) return [];
+    const marks = supports(world, "clientCounts") ? [byClientMark] : [];
     const asked = Array.from({ length: Math.ceil(routings.length / routingsPerQuestion) }, (_, at) => {
-      const body = routings.slice(at * routingsPerQuestion, (at + 1) * routingsPerQuestion);
+      const body = [...routings.slice(at * routingsPerQuestion, (at + 1) * routingsPerQuestion), ...marks];
       return ask({ names, topic: trafficTopic, body, withinMs }).catch(() => []);
     });
     const answers = await Promise.all(asked);

@@ -16,6 +16,7 @@ import { routingsInView } from "@aether/core/internal/delivery/routing/view-key"
 import type { Orders, View, Work } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
+import { listFailedPaths } from "./failed-requests.ts";
 import { buildGates, withPasswordsOverHttps } from "./gates.ts";
 import { withHeaderSides } from "./header-sides.ts";
 import { InstanceChecks } from "./instance-checks.ts";
@@ -23,6 +24,7 @@ import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import type { PrivatePaths } from "./private-paths.ts";
+import { SharedErrors } from "./shared-errors.ts";
 import { readById } from "./things.ts";
 
 /** How often the proxy is polled: for `eagerMs` after an instance has begun to drain, and otherwise. */
@@ -36,6 +38,7 @@ export class Entrance implements Work {
   readonly #certificates: CertificateCache;
   readonly #passwords: PasswordCache;
   readonly #checks: InstanceChecks;
+  readonly #sharedErrors: SharedErrors;
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
   #applied: { readonly table: ProxyTable; readonly faults: readonly string[]; readonly againAt: number } | null = null;
@@ -67,6 +70,7 @@ export class Entrance implements Work {
     this.#certificates = new CertificateCache(ports, () => this.#wake());
     this.#passwords = new PasswordCache(ports, () => this.#wake());
     this.#checks = new InstanceChecks(ports);
+    this.#sharedErrors = new SharedErrors(ports);
     ports.network?.onPathChange(() => this.#wake());
   }
 
@@ -89,7 +93,11 @@ export class Entrance implements Work {
   async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
     if (this.#ports.proxy.running() === null) return [];
     const parts = Object.keys(this.#applied?.table.routings ?? {}).filter((part) => routings.includes(serviceOfPart(part)));
-    return sumOverParts(await this.#ports.proxy.traffic([...new Set([...routings, ...parts])]));
+    const counted = await this.#ports.proxy.traffic([...new Set([...routings, ...parts])]);
+    const compared = await this.#sharedErrors.addTo(counted, this.#applied?.table.routings ?? {});
+    return sumOverParts(
+      compared.map(({ failures, ...reading }) => ({ ...reading, ...(failures && { failedPaths: listFailedPaths(failures) }) })),
+    );
   }
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);

@@ -21,3 +21,12 @@ export function withHeaderSides<R extends Routing>(routing: R): R {
   const rules = routing.rules.map((rule) => (isChosenByVisitor(rule) ? { ...rule, side: headerSideOf(rule) } : rule));
   return { ...routing, sides: [...routing.sides, ...headerSides], rules };
 }
+
+/** The side of the stable release or of the candidate, in a result of `withHeaderSides`. Undefined unless a deployment has both. */
+export function sideOfRelease<R extends Routing>(
+  routing: R | undefined,
+  value: "stable" | "candidate",
+): R["sides"][number] | undefined {
+  // A deployment lists the stable release first.
+  return routing?.rules.some(isChosenByVisitor) === true ? routing.sides[value === "stable" ? 0 : 1] : undefined;
+}

@@ -3,6 +3,7 @@ import type { EntranceSettings, EntranceView, ProxyKind } from "@aether/core/int
 import type { Instance, InstanceCheck, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AgentPorts } from "../../ports.ts";
+import type { FailedRequest } from "./failed-requests.ts";
 import type { Gate } from "./gates.ts";
 import type { Dialled, NetworkPorts } from "./network-ports.ts";
 
@@ -39,13 +40,26 @@ export interface Cut extends Pick<Draining, "routing" | "instance"> {
   readonly what: "requests" | "connections";
 }
 
+export interface ProxyReading extends SideReading {
+  readonly failures?: readonly FailedRequest[];
+}
+
+export interface RepeatedRequest {
+  readonly instance: Dialled<Instance>;
+  readonly isHttps: boolean;
+  readonly method: string;
+  readonly host: string;
+  readonly url: string;
+}
+
 /** One running proxy. Only `traffic` is called while another call is under way. A rejection means that it does not work. */
 export interface Proxy {
   /** Resolves, with what it could not do, when no new request follows an earlier table. */
   apply(table: ProxyTable): Promise<readonly string[]>;
   draining(): Promise<readonly Draining[]>;
   cut(cut: Cut): Promise<void>;
-  traffic(routings: readonly string[]): Promise<readonly SideReading[]>;
+  /** The readings have `clients` and `failures` only if `routings` has the `byClientMark`. */
+  traffic(routings: readonly string[]): Promise<readonly ProxyReading[]>;
   /** False: it ignores an instance's `localAddress`. */
   bindsSource?(): Promise<boolean>;
 }
@@ -86,6 +100,8 @@ export interface EntrancePorts extends Pick<AgentPorts, "clock" | "log"> {
   readonly passwordCopy?: EntrancePorts["certificateCopy"];
   /** Rejects with the reason. */
   readonly checkInstance?: (host: string, check: InstanceCheck, localAddress?: string) => Promise<void>;
+  /** Resolves with the status of the answer. */
+  readonly repeatRequest?: (request: RepeatedRequest) => Promise<number>;
   readonly network?: NetworkPorts | undefined;
   /** `observe` would give something new. */
   readonly onChange: () => void;

@@ -85,6 +85,7 @@ export class WithEntrance implements Work {
       ...copy,
       readSecret,
       checkInstance,
+      repeatRequest: async (request) => (await import("./repeat-request.ts")).repeatRequest(request),
       proxy: new GuardedProxy(this.#folder, builtin),
     });
     if (this.#orders !== undefined) this.#entrance.obey(this.#orders);

@@ -54,16 +54,35 @@ export const answerRaw = (client: Socket, { status, text, location, headers = {}
       `connection: close\r\ncontent-length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
   );
 
+/** Counts a request for the pool that serves it, and for its client. What a fallback answers, or no instance takes, is not of the client's making. */
+function countRequest({ method, headers, url }: IncomingMessage, destination: Destination) {
+  const end = destination.pool.clients.begin(
+    destination.visitorAddress ?? "",
+    `${method} ${headers.host ?? ""} ${destination.url ?? url}`,
+  );
+  return {
+    answered(pool: Pool, status: number, latencyMs: number): void {
+      pool.count(status >= 500, latencyMs);
+      if (pool === destination.pool) end({ kind: "answered", status, latencyMs });
+    },
+    failed(pool: Pool, { status }: OwnAnswer): void {
+      pool.count(true);
+      if (pool === destination.pool && status !== 503) end({ kind: "broken" });
+    },
+  };
+}
+
 export function forwardRequest(request: IncomingMessage, response: ServerResponse, destination: Destination): void {
   const { cookie, url = request.url, limits = defaultLimits } = destination;
   const began = performance.now();
   const settle = destination.pool.awaitAnswer();
+  const count = countRequest(request, destination);
   const headers = requestHeaders(request, destination.forwarding, destination.hidesAuthorization);
   let outgoing: ClientRequest | undefined;
   const fail = (how: OwnAnswer): void => {
     if (attempts.isOver) return;
     if (response.headersSent) return void response.destroy();
-    attempts.pool.count(true);
+    count.failed(attempts.pool, how);
     answer(response, how.status >= 500 ? withPage(how, destination.errorPage) : how);
   };
   const relay = (incoming: IncomingMessage): void => {
@@ -79,7 +98,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
       return fail(failure(502, limits, isLarge ? "largeAnswer" : "badAnswer"));
     }
     settle(true);
-    attempts.pool.count(statusCode >= 500, performance.now() - began);
+    count.answered(attempts.pool, statusCode, performance.now() - began);
     if (incoming.headers["content-length"] === undefined) response.flushHeaders();
     incoming.on("error", () => response.destroy()).pipe(response);
   };
@@ -166,6 +185,7 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   const { cookie, url = request.url, limits = defaultLimits } = destination;
   const began = performance.now();
   const settle = destination.pool.awaitAnswer();
+  const count = countRequest(request, destination);
   client.once("close", () => settle(false));
   const headers = [
     ...requestHeaders(request, destination.forwarding, destination.hidesAuthorization),
@@ -176,14 +196,14 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   ];
   const buildHead = (pool: Pool, incoming: IncomingMessage, passed: readonly string[]): Buffer => {
     settle(true);
-    pool.count((incoming.statusCode ?? 502) >= 500, performance.now() - began);
+    count.answered(pool, incoming.statusCode ?? 502, performance.now() - began);
     const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map(
       (part, at) => part + (at % 2 === 0 ? ": " : "\r\n"),
     );
     return Buffer.from(`HTTP/1.1 ${incoming.statusCode} ${incoming.statusMessage}\r\n${lines.join("")}\r\n`, "latin1");
   };
   const fail = (pool: Pool, how: OwnAnswer): void => {
-    pool.count(true);
+    count.failed(pool, how);
     answerRaw(client, withPage(how, destination.errorPage));
   };
   // Bytes go through unread only after the instance has agreed to the upgrade.

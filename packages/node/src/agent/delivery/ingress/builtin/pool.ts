@@ -7,6 +7,7 @@ import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-sha
 import type { Dialled } from "../network-ports.ts";
 import { proxyTimesMs } from "../own-paths.ts";
 import type { Cut } from "../ports.ts";
+import { ClientCounts } from "./clients.ts";
 
 /** An instance, with the `requests` and the `connections` that are open to it. */
 export interface Target extends Listed, Record<Cut["what"], Set<Use>> {}
@@ -28,6 +29,7 @@ const keyOf = ({ id, host, port, https, localAddress }: Listed): string => `${id
 export class Pool {
   /** Identifies these counters, so that a reader notices when the counts have started again at 0. */
   readonly series = randomUUID();
+  readonly clients = new ClientCounts();
   /** The instances that the routing lists, and those that drain: they are no longer listed, but may still have something open. */
   readonly #targets = new Map<string, Target>();
   #listed: readonly Target[] = [];

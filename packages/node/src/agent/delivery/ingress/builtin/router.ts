@@ -19,10 +19,10 @@ import {
 } from "@aether/core/internal/delivery/routing/plan";
 import { wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
 import type { HttpRoute, Rule } from "@aether/core/internal/delivery/routing/spec";
-import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
 import { redirectStatus } from "../forwarding.ts";
 import { challengePath, healthPath, limitAnswers, ownAnswers } from "../own-paths.ts";
-import type { Cut, Draining, ProxyTable } from "../ports.ts";
+import type { Cut, Draining, ProxyReading, ProxyTable } from "../ports.ts";
 import { bucketOf, cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { GateCheck, withPage } from "./gate.ts";
 import { isTooLarge } from "./headers.ts";
@@ -57,6 +57,7 @@ export interface Destination {
   readonly url?: string | undefined;
   /** The forwarding headers: names and values in turn. */
   readonly forwarding?: readonly string[];
+  readonly visitorAddress?: string;
   /** The request's host, which an instance that speaks HTTPS is asked for (SNI). */
   readonly serverName?: string;
   /** The header Authorization holds the route's password, which the instance does not get. */
@@ -157,6 +158,7 @@ export class Router {
       ...destination,
       url,
       forwarding,
+      visitorAddress: address,
       serverName: name,
       hidesAuthorization: check?.gate.credentials !== undefined,
       errorPage,
@@ -190,9 +192,15 @@ export class Router {
     for (const pool of this.#pools.get(cut.routing)?.values() ?? []) pool.cut(cut);
   }
 
-  traffic = (routings: readonly string[]): readonly SideReading[] =>
+  traffic = (routings: readonly string[]): readonly ProxyReading[] =>
     routings.flatMap((routing) =>
-      [...(this.#pools.get(routing) ?? [])].map(([side, pool]) => ({ routing, side, series: pool.series, ...pool.traffic })),
+      [...(this.#pools.get(routing) ?? [])].map(([side, pool]) => ({
+        routing,
+        side,
+        series: pool.series,
+        ...pool.traffic,
+        ...(routings.includes(byClientMark) && pool.clients.read()),
+      })),
     );
 }
 

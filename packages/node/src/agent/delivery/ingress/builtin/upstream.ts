@@ -37,7 +37,7 @@ class Upstream extends Agent {
 export const upstream = new Upstream({ keepAlive: true, timeout: 2_000 });
 export const tlsUpstream = new HttpsAgent({ keepAlive: true, timeout: 2_000 });
 
-export const dialOptions = ({ host, port, localAddress }: Target) => ({
+export const dialOptions = ({ host, port, localAddress }: Pick<Target, "host" | "port" | "localAddress">) => ({
   host,
   port,
   ...(localAddress !== undefined && { localAddress }),

@@ -14,6 +14,7 @@ import { addressText } from "@aether/core/internal/kernel/address";
 import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/latency";
 import { sidesMax, wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
 import { visitorCookie } from "@aether/core/internal/delivery/routing/plan";
+import { rememberedMs, requestCharsMax } from "../failed-requests.ts";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { connectionGateRules, errorBody, errorTypeRule, plainText } from "./gate-rules.ts";
@@ -37,10 +38,12 @@ export interface Frame {
   readonly uid?: number | undefined;
 }
 
-/** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket. */
+/** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket + `txn.group`. */
 export const bucketsPerPool = 32;
 /** This bucket counts what a backup server has answered without an error. */
 export const divertedBucket = bucketsPerPool - 1;
+/** This bucket counts the requests that have begun, and their failures. */
+export const begunBucket = bucketsPerPool - 2;
 /** A worker in which this variable is set closes each connection after its next answer. */
 export const reloadingVariable = "proc.reloading";
 const nobody = 65_534;
@@ -100,7 +103,10 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
 
     ${frame.tcpPorts.length > 0 && tcpFrontend(settings, frame)}
 
-    ${backends(frame, servers)}
+    ${backends(frame, servers, clientRules)}
+
+    backend failures from http
+      stick-table type string len ${2 * (requestCharsMax + 8)} size 512 expire ${rememberedMs} store conn_cnt
   `;
   return `${configuration}\n`;
 }
@@ -280,6 +286,10 @@ const answerRules = (limits: Limits, { http2 }: Frame): string => cfg`
   ${errorTypeRule}
 
   ${countingRules}
+  # http_fail_cnt has every failure but 501 and 505, also those that HAProxy answers itself.
+  http-response sc-inc-gpc0(2) if { status 501 505 }
+  http-response sc-inc-gpc1(2) if { status ge 500 }
+  http-response track-sc1 var(txn.request),bytes(0,${requestCharsMax + 8}),hex table failures if { status ge 500 }
   ${http2 !== undefined && grpcHeaderRule}
 
   http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }
@@ -289,8 +299,15 @@ const answerRules = (limits: Limits, { http2 }: Frame): string => cfg`
 const countingRules = cfg`
   # Count the answer in the latency histogram of its pool.
   http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})
+  http-response set-var(txn.key) var(txn.key),add(txn.group)
   http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency
   http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }
+`;
+
+/** Only a backend knows both the pool and the path that the instance gets. */
+const clientRules = (pool: number): string => cfg`
+  http-request track-sc2 var(txn.group),add(${pool * bucketsPerPool + begunBucket}) table latency
+  http-request set-var-fmt(txn.request) "${pool} %[method] %[var(txn.authority)] %[pathq]"
 `;
 
 const backendRules = ({ http2 }: Frame): string => cfg`
@@ -316,7 +333,7 @@ const tcpFrontend = (settings: EntranceSettings, frame: Frame): string => cfg`
     use_backend t%[var(txn.pool)]
 `;
 
-function backends({ pools, http2 }: Frame, servers: ReadonlyMap<string, Server>): string {
+function backends({ pools, http2 }: Frame, servers: ReadonlyMap<string, Server>, rulesOf?: (pool: number) => string): string {
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);
   const serverLines = (pool: number, lane: string): readonly string[] =>
     (byPool.get(pool) ?? [])
@@ -327,12 +344,15 @@ function backends({ pools, http2 }: Frame, servers: ReadonlyMap<string, Server>)
     backend ${http2Lane}${pool} from http
       option abortonclose
       ${http2 === "judged" ? "filter lua.grpc" : "http-reuse safe"}
+      ${rulesOf?.(pool) ?? false}
       ${serverLines(pool, http2Lane)}
   `;
   const poolBackends = (pool: number): string => cfg`
     backend h${pool} from http
+      ${rulesOf?.(pool) ?? false}
       ${serverLines(pool, "h")}
     backend u${pool} from http
+      ${rulesOf?.(pool) ?? false}
       ${serverLines(pool, "u")}
     backend t${pool} from tcp
       ${serverLines(pool, "t")}
@@ -346,7 +366,7 @@ function backends({ pools, http2 }: Frame, servers: ReadonlyMap<string, Server>)
     backend u0 from http
       http-request return status 503 ${errorBody(ownAnswers.noInstance)}
     backend latency from http
-      stick-table type integer size 1m store conn_cnt,conn_cur,gpc0
+      stick-table type integer size 1m store conn_cnt,conn_cur,gpc0,gpc1,http_fail_cnt
 
     # Each pool has a backend for requests (h), upgrades (u), TCP (t) and, once a service speaks it, HTTP/2 (g).
     ${Array.from({ length: pools }, (_, at) => poolBackends(at + 1))}

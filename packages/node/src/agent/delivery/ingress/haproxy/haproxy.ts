@@ -6,10 +6,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { addTraffic, byClientMark, noTraffic, withoutNegatives } from "@aether/core/internal/delivery/routing/counters";
 import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { isHttp } from "@aether/core/internal/delivery/routing/plan";
-import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runTool } from "../../../workloads/runtime/tool.ts";
@@ -17,23 +16,16 @@ import { answerMs } from "../control-socket.ts";
 import { ipv6Faults, ipv6Socket, obstacleAt, tryListening } from "../free-port.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import { proxyUids } from "../network-ports.ts";
-import type { Cut, Draining, ProxyTable } from "../ports.ts";
+import type { Cut, Draining, ProxyReading, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
-import {
-  bucketsPerPool,
-  renderConfiguration,
-  divertedBucket,
-  latencyMap,
-  reloadingVariable,
-  rulesDigest,
-  type Frame,
-} from "./configuration.ts";
+import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type Frame } from "./configuration.ts";
+import { poolTraffic } from "./counters.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
-import { RuntimeApi, type Answers, type Stat } from "./runtime-api.ts";
+import { RuntimeApi, type Stat } from "./runtime-api.ts";
 
 /** Before a reload, answers carry `Connection: close` for this long. */
 const noticeMs = 500;
@@ -161,8 +153,9 @@ export class Haproxy implements ProxyProgram {
     for (const old of await this.#oldWorkers()) await this.#api.endSessions(old, paths);
   }
 
-  async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
+  async traffic(routings: readonly string[]): Promise<readonly ProxyReading[]> {
     const { worker, totalOf } = await this.#counters();
+    const failures = routings.includes(byClientMark) ? await this.#api.failures() : undefined;
     return [...this.#pools.bySide].flatMap(([key, pool]) => {
       const [routing = "", side = ""] = key.split(" ");
       if (!routings.includes(routing)) return [];
@@ -171,8 +164,9 @@ export class Haproxy implements ProxyProgram {
       const before = spent?.worker === worker ? spent.traffic : noTraffic;
       // The series changes whenever the counts start again: with a new process, a new worker, or another use of the pool.
       const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
-      const traffic = addTraffic(totalOf(pool), before, -1);
-      return [{ routing, side, series, ...traffic, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
+      const { clients = [], clientErrors = 0, ...traffic } = withoutNegatives(addTraffic(totalOf(pool), before, -1));
+      const byClient = failures && { clients, clientErrors, failures: failures.filter((failure) => failure.pool === pool) };
+      return [{ routing, side, series, ...traffic, ...byClient, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
     });
   }
 
@@ -276,6 +270,7 @@ export class Haproxy implements ProxyProgram {
     const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));
     if (unused.length === 0) return;
     const { worker, totalOf } = await this.#counters();
+    await this.#api.forgetFailures(unused.map(([, pool]) => pool));
     for (const [key, pool] of unused) {
       spent.set(pool, {
         worker,
@@ -293,8 +288,7 @@ export class Haproxy implements ProxyProgram {
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
     const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
-    const totalOf = (pool: number): Traffic =>
-      poolTraffic(byPool.get(pool) ?? [], (bucket) => answers.get(pool * bucketsPerPool + bucket));
+    const totalOf = (pool: number): Traffic => poolTraffic(pool, byPool.get(pool) ?? [], answers);
     return { worker, totalOf };
   }
 
@@ -313,28 +307,4 @@ export class Haproxy implements ProxyProgram {
     if (frame === this.#pools.frame) this.#mayHaveOldWorkers = old.length > 0;
     return old;
   }
-}
-
-const sumOf = <T>(items: readonly T[], count: (item: T) => number | undefined): number =>
-  items.reduce((sum, item) => sum + (count(item) ?? 0), 0);
-
-/** HAProxy counts no request that got no answer. They are what the backends were given, less what the table has seen answered. */
-function poolTraffic(
-  backends: readonly (Stat & { readonly old: number | undefined })[],
-  answersIn: (bucket: number) => Answers | undefined,
-): Traffic {
-  const own = backends.filter(({ old }) => old === undefined);
-  const web = own.filter(({ lane }) => lane !== "t");
-  const buckets = noTraffic.latency.map((_, at) => answersIn(at));
-  const waiting = Math.max(0, sumOf(web, ({ open }) => open) - sumOf(buckets, (one) => one?.open));
-  return {
-    requests: sumOf(own, ({ requests }) => requests),
-    errors:
-      sumOf(own, ({ errors }) => errors) + sumOf(buckets, (one) => one?.failedCalls) + (answersIn(divertedBucket)?.count ?? 0),
-    latency: buckets.map((one) => one?.count ?? 0),
-    inFlight: sumOf(backends, ({ open, queued }) => Math.max(0, open - queued)),
-    queued: sumOf(backends, ({ queued }) => queued),
-    unanswered: Math.max(0, sumOf(web, ({ begun }) => begun) - sumOf(buckets, (one) => one?.count) - waiting),
-    waiting,
-  };
 }

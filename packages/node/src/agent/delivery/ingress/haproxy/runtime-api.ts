@@ -1,5 +1,6 @@
 /** HAProxy's Runtime API and master CLI, after the management guide of 2.6, section 9. */
 import { exchange } from "../control-socket.ts";
+import { requestCharsMax, type FailedRequest } from "../failed-requests.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
 import type { MapName } from "./layout.ts";
 
@@ -24,6 +25,8 @@ export interface Stat {
   readonly errors: number;
   /** Requests or connections that it was given. */
   readonly begun?: number;
+  /** The answers with 4xx. */
+  readonly clientErrors?: number;
 }
 
 export interface Workers {
@@ -39,6 +42,9 @@ export interface Answers {
   readonly open: number;
   /** The gRPC calls that ended with an error status. */
   readonly failedCalls: number;
+  /** In the bucket of begun requests: all that have failed at an instance, and those of them that the instance has answered. */
+  readonly errors?: number;
+  readonly answeredErrors?: number;
 }
 
 /** Well below the smallest buffer, which the row of one page almost fills. */
@@ -106,6 +112,20 @@ export class RuntimeApi {
     return new Map([...text.matchAll(/^0x\w+ (\S+) (\S+)$/gm)].map(([, key = "", value = ""]) => [key, value]));
   }
 
+  async failures(): Promise<readonly (FailedRequest & { readonly pool: number; readonly key: string })[]> {
+    const rows = (await this.ask("show table failures")).matchAll(/ key=(\w+) .* conn_cnt=(\d+)/g);
+    return Array.from(rows, ([, key = "", count]) => {
+      const [pool, ...words] = Buffer.from(key, "hex").toString("latin1").split(" ");
+      return { key, pool: Number(pool), request: words.join(" ").slice(0, requestCharsMax), count: Number(count) };
+    });
+  }
+
+  /** The next side that gets one of these pools must not inherit them. */
+  async forgetFailures(pools: readonly number[]): Promise<void> {
+    const own = (await this.failures()).filter(({ pool }) => pools.includes(pool));
+    for (const line of joinIntoLines(own.map(({ key }) => `clear table failures key ${key}`))) await this.ask(line);
+  }
+
   /** Counts, by key. */
   async latencies(): Promise<ReadonlyMap<number, number>> {
     return new Map([...(await this.answers())].map(([key, { count }]) => [key, count]));
@@ -116,7 +136,16 @@ export class RuntimeApi {
     return new Map(
       rows.map(([row, key]) => {
         const read = (pattern: RegExp): number => Number(pattern.exec(row)?.[1] ?? 0);
-        return [Number(key), { count: read(/ conn_cnt=(\d+)/), open: read(/ conn_cur=(\d+)/), failedCalls: read(/ gpc0=(\d+)/) }];
+        return [
+          Number(key),
+          {
+            count: read(/ conn_cnt=(\d+)/),
+            open: read(/ conn_cur=(\d+)/),
+            failedCalls: read(/ gpc0=(\d+)/),
+            errors: read(/ http_fail_cnt=(\d+)/) + read(/ gpc0=(\d+)/),
+            answeredErrors: read(/ gpc1=(\d+)/),
+          },
+        ];
       }),
     );
   }
@@ -152,6 +181,7 @@ function parseStats(text: string): readonly Stat[] {
       queued: count("qcur"),
       requests: lane === "t" ? count("stot") : answers,
       errors: count(lane === "t" ? "econ" : "hrsp_5xx"),
+      clientErrors: count("hrsp_4xx"),
       begun: count("stot"),
     };
   });

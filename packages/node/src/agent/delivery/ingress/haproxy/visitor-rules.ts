@@ -1,8 +1,12 @@
 /** HAProxy's rules for who a visitor is, and for what a route does before it chooses a side. `builtin/visitor.ts` does the same. */
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { clientGroups } from "@aether/core/internal/delivery/routing/bounds";
 import { forwardedPatterns, hopsMax, redirectStatus, schemeHeaders } from "../forwarding.ts";
 import { requestGateRules } from "./gate-rules.ts";
 import { cfg } from "./template.ts";
+
+/** Each group of clients has its own keys in the stick table `latency`. `txn.group` is the first of them. */
+export const keysPerGroup = 2 ** 24;
 
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
 const fits = (fetch: string, pattern: string): string => `{ ${fetch} -m reg '${pattern}' }`;
@@ -31,6 +35,7 @@ export function forwardingRules({ trustedProxies }: EntranceSettings): string {
     http-request set-var(txn.proto) ssl_fc,iif(https,http)
     http-request set-var(txn.host) var(txn.authority)
     ${hasProxies && trustedProxyRules(trustedProxies)}
+    http-request set-var(txn.group) var(txn.client),ipmask(32,64),djb2,mod(${clientGroups}),mul(${keysPerGroup})
     http-request set-var(txn.port) var(txn.proto),length,sub(4),iif(443,80)
     http-request set-var(txn.port) var(txn.host),field(-1,:) if { var(txn.host) -m reg ':[0-9]+$' }
     ${hasProxies && trustHeader("port")}

@@ -22,7 +22,7 @@ export interface TestInstance extends Instance {
   kill(): void;
 }
 
-/** It answers with its id. /echo adds what it was sent, /fail has status 500, /drop closes the connection. Websockets echo. */
+/** It answers with its id. /echo adds what it was sent, /fail and /fail/ID have status 500, /drop closes the connection. Websockets echo. */
 export async function startInstance(id: string, kind: "http" | "tcp" = "http"): Promise<TestInstance> {
   const held = new Array<ServerResponse>();
   const seen = new Array<string>();
@@ -33,10 +33,11 @@ export async function startInstance(id: string, kind: "http" | "tcp" = "http"): 
     seen.push(`${method} ${url}`);
     if (url === "/hold") held.push(response);
     else if (url === "/drop") incoming.socket.destroy();
+    else if (url === "/missing") response.writeHead(404).end(id);
     else if (url === "/slow") setTimeout(() => response.end(id), 120);
     else if (url.startsWith("/echo"))
       response.setHeader("set-cookie", ["a=1", "b=2"]).end(JSON.stringify({ url, headers, body }));
-    else response.writeHead(url === "/fail" ? 500 : 200).end(id);
+    else response.writeHead(url === "/fail" || url === `/fail/${id}` ? 500 : 200).end(id);
   };
   const web = createServer((incoming, response) => void serve(incoming, response));
   new WebSocketServer({ server: web, path: "/socket" }).on("connection", (socket) =>

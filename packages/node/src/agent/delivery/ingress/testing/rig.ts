@@ -10,6 +10,7 @@ import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
 import type { NetworkPorts } from "../network-ports.ts";
 import { ProxyFolder, waitUntil } from "../proxy-folder.ts";
+import { repeatRequest } from "../repeat-request.ts";
 
 const builtin = [process.execPath, join(import.meta.dirname, "builtin-main.ts")];
 
@@ -94,6 +95,7 @@ export class Rig {
       },
       passwordCopy: { load: async () => this.#passwordCopy, save: async (copy) => void (this.#passwordCopy = copy) },
       checkInstance,
+      repeatRequest,
       network: this.#network,
       certificateCopy: { load: async () => this.#copy, save: async (copy) => void (this.#copy = copy) },
       onChange: () => undefined,

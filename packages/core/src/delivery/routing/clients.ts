@@ -1,0 +1,42 @@
+/**
+ * Tells what visitors at large get from what a single client provokes. The entrances sort clients into groups by their address. A fault
+ * counts only if it remains whichever group is left out. Clients of one group count as one.
+ */
+import { addTraffic, noTraffic } from "./counters.ts";
+import type { Traffic } from "./traffic-shape.ts";
+
+/** With fewer requests of other clients, the one client's requests are all that is known of the service. */
+const otherRequestsMin = 5;
+
+/**
+ * The traffic without one group of clients, for each group that can be left out. It is empty if the entrances do not tell clients apart.
+ * `beside` is more traffic of the same service, in which the other clients may be.
+ */
+export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic): readonly Traffic[] {
+  const all = addTraffic(traffic, beside).clients ?? [];
+  const allRequests = all.reduce((sum, { requests }) => sum + requests, 0);
+  return (traffic.clients ?? []).flatMap((client, group) => {
+    const otherRequests = allRequests - (all[group]?.requests ?? 0);
+    if (client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
+    return {
+      ...noTraffic,
+      requests: Math.max(0, traffic.requests - client.requests),
+      errors: Math.max(0, traffic.errors - client.errors),
+      latency: traffic.latency.map((count, bucket) => Math.max(0, count - (client.latency[bucket] ?? 0))),
+      unanswered: Math.max(0, (traffic.unanswered ?? 0) + (traffic.waiting ?? 0) - client.hung),
+    };
+  });
+}
+
+/**
+ * Whether at least this share (0 to 1) of the requests fail, and no single client accounts for that. A service's only client counts, unless
+ * he repeats one path below a route. `traffic` holds counts, not rates.
+ */
+export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[]): boolean {
+  const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= share * requests;
+  const { clients = [], failedPaths = [] } = traffic;
+  const isOneClient = clients.filter(({ errors }) => errors > 0).length === 1;
+  const isFrontPage = (path: string): boolean => path === "/" || routePaths.includes(path.replace(/\/$/, ""));
+  if (isOneClient && failedPaths.length === 1 && !failedPaths.some(isFrontPage)) return false;
+  return fails(traffic) && withoutEachClient(traffic).every(fails);
+}

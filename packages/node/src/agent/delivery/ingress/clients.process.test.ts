@@ -1,0 +1,97 @@
+/** Whose errors count against a release, with the counters of both real proxies. */
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
+import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
+import { failsForVisitors } from "@aether/core/internal/delivery/routing/clients";
+import { byClientMark, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { sideHeader } from "@aether/core/internal/delivery/routing/plan";
+import { clientGroupOf } from "./builtin/clients.ts";
+import { haproxyObstacle } from "./haproxy/haproxy.ts";
+import { freePort, routingOf, sideOf } from "./testing/instance.ts";
+import { Rig } from "./testing/rig.ts";
+import { Stage } from "./testing/stage.ts";
+
+const noHaproxy = await haproxyObstacle();
+const alice = "198.51.100.1";
+const bob = "198.51.100.2";
+
+class Hold extends Stage {
+  #serial = 0;
+
+  /** The candidate `new` has all visitors. */
+  async begin() {
+    const stable = await this.start("old");
+    const candidate = await this.start("new");
+    const rules = [
+      { by: "header", name: sideHeader, value: "stable", side: "old" },
+      { by: "header", name: sideHeader, value: "candidate", side: "new" },
+    ] as const;
+    await this.rig.route(
+      `web${++this.#serial}`,
+      routingOf([sideOf("old", 0, stable), sideOf("new", 10_000, candidate)], { rules }),
+    );
+    return { stable, candidate };
+  }
+
+  async visit(client: string, path: string, times: number, method = "GET"): Promise<void> {
+    await Promise.all(Array.from({ length: times }, () => this.get(path, { method, headers: { "x-forwarded-for": client } })));
+  }
+
+  async traffic(marks = [byClientMark]) {
+    const readings = await this.rig.entrance.traffic([`web${this.#serial}`, ...marks]);
+    return readings.find(({ side }) => side === "new") ?? noTraffic;
+  }
+
+  verdict = async () =>
+    evaluateCandidate(noTraffic, await this.traffic(), { minRequests: 0, maxErrorRate: 100, maxLatencyMs: null });
+}
+
+describe.each(proxyKinds.filter((kind) => kind !== "haproxy" || noHaproxy === null))("%s", (proxy) => {
+  const hold = new Hold();
+  beforeAll(async () => {
+    const ports = { httpPort: await freePort(), httpsPort: await freePort() };
+    hold.rig = new Rig({ address: "127.0.0.1", ...ports, proxy, trustedProxies: ["127.0.0.1/32"] });
+  });
+  afterEach(() => hold.clear());
+  afterAll(() => hold.rig.end());
+
+  it("does not count a page that fails in both releases, but one that fails only in the candidate", async () => {
+    const { stable } = await hold.begin();
+    await hold.visit(alice, "/fail", 10);
+    expect(failsForVisitors(await hold.traffic(), 0.5, ["/"])).toBe(false);
+    await hold.visit(alice, "/", 68);
+    await expect.poll(() => stable.seen).toEqual(["GET /fail"]);
+    expect(await hold.verdict()).toMatchObject({ verdict: "fine", why: expect.stringContaining("10 errors that both releases") });
+    await hold.visit(alice, "/fail/new", 10);
+    await expect.poll(hold.verdict).toMatchObject({ verdict: "worse" });
+  });
+
+  it.each(["/fail/new", "/drop"])("does not count one client's errors at %s, but those of two", async (path) => {
+    const { stable } = await hold.begin();
+    await hold.visit(bob, "/", 20);
+    await hold.visit(alice, path, 40, "POST");
+    expect(await hold.verdict()).toMatchObject({ verdict: "fine", candidate: { errors: 40 } });
+    expect(failsForVisitors(await hold.traffic(), 0.5, ["/"])).toBe(false);
+    await hold.visit(bob, path, 30, "POST");
+    await expect.poll(hold.verdict).toMatchObject({ verdict: "broken" });
+    expect(failsForVisitors(await hold.traffic(), 0.5, ["/"])).toBe(true);
+    expect(stable.seen).toEqual([]);
+  });
+
+  it("counts a client's slow and hanging requests, and takes an IPv6 network for one client", async () => {
+    const { candidate } = await hold.begin();
+    await hold.visit("2001:db8:0:5::1", "/slow", 1);
+    await hold.visit("2001:db8:0:5::2", "/slow", 1);
+    const held = hold.visit(alice, "/hold", 3);
+    await expect.poll(() => candidate.held.length).toBe(3);
+    const { clients = [], latency } = await hold.traffic();
+    expect(clients[clientGroupOf("2001:db8:0:5::")]).toEqual({ requests: 2, errors: 0, hung: 0, latency });
+    expect(clients[clientGroupOf(alice)]).toMatchObject({ requests: 0, hung: 3 });
+    await hold.visit(bob, "/missing", 2);
+    await expect.poll(() => hold.traffic()).toMatchObject({ clientErrors: 2, errors: 0 });
+    // An older member would refuse its own command with these fields.
+    expect(await hold.traffic([])).not.toHaveProperty("clients");
+    for (const response of candidate.held) response.end();
+    await held;
+  });
+});
