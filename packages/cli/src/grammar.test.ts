@@ -74,6 +74,16 @@ describe("the grammar", () => {
     expect(names(shown.filter(({ flags }) => flags.some(({ name, kind }) => (expected[name] ?? kind) !== kind)))).toEqual([]);
   });
 
+  it.each(["--yes", "-y"])("lets every command take %s", (yes) => {
+    for (const { path, args, flags } of commands) {
+      const required = flags.filter((flag) => flag.required === true);
+      const values = required.map(({ name, completion }) => `--${name}=${Array.isArray(completion) ? completion[0] : 3}`);
+      const parsed = parseCommandLine([...path, yes, ...values, ...args.map(() => "a")], commands, groups);
+      expect(parsed.kind === "run" && parsed.call.switched("yes"), path.join(" ")).toBe(true);
+    }
+    expect(() => parseCommandLine(["exec", "web", "apt", "install", yes], commands, groups)).toThrow("has no flag");
+  });
+
   it("asks before it removes, revokes or destroys, except where a release did not: scripts would hang", () => {
     const silent = shown.filter(
       ({ path, flags }) => /^(?:remove|revoke|destroy)$/.test(path.at(-1) ?? "") && !flags.some(({ name }) => name === "yes"),
@@ -81,7 +91,7 @@ describe("the grammar", () => {
     expect(names(silent).join(", ")).toBe(
       "agent token revoke, alert receiver remove, alert rule remove, alert silence remove, alert threshold remove, artifact remove, " +
         "cluster otlp remove, dashboard session revoke, image token revoke, machine chassis remove, machine chassis vlan remove, " +
-        "operator revoke, secret remove, secret store remove, service feed remove, setting remove",
+        "operator revoke, secret store remove, service feed remove, setting remove",
     );
   });
 });

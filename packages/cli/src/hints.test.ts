@@ -85,12 +85,8 @@ function findOldSpelling(words: readonly string[]): string | null {
   return own.find((word) => oldFlags.includes(word.split("=", 1)[0] ?? "")) ?? null;
 }
 
-/**
- * Files whose texts go into the log (alerts, failures of jobs) or into the digest of a restore plan: they keep their released words.
- * The alert of a fence repeats the next step of `fence show`, and finds its action by those words.
- */
-const storedTexts =
-  /(?:core\/.*(?:(?<!fence\/)conditions|restore|resizing|-evaluator)|node\/.*(?:storage\/backup\/\w+|certificates\/controller|cloud-device))\.ts$/;
+/** Its one hint is for a cluster of 0.5.0, and is part of a restore plan, whose digest the members of both releases must agree on. */
+const inDigest = "core/src/delivery/application/restore.ts";
 
 describe("what people are told to type", () => {
   const mentions = texts.flatMap(({ file, text }) =>
@@ -154,7 +150,7 @@ describe("what people are told to type", () => {
           words: wordsOf(line),
         })),
       );
-    const wrong = [...mentions.filter(({ file }) => !storedTexts.test(file)), ...onPages].flatMap(({ file, words }) => {
+    const wrong = [...mentions.filter(({ file }) => file !== inDigest), ...onPages].flatMap(({ file, words }) => {
       const old = findOldSpelling(words);
       return old === null ? [] : [`${file}: aether ${words.join(" ")}: ${old}`];
     });

@@ -34,6 +34,7 @@ const conventions = `## Grammar
 A command is a singular noun and a verb: \`list\` shows many, \`show\` one, \`set\` creates or changes, \`remove\` takes away, \`start\` and
 \`cancel\` begin and end a long operation. A file to submit is an argument. \`--reason\` records why, \`--dry-run\` changes nothing,
 \`--limit\` says how many, \`--since\` from when, \`--detach\` does not wait, and \`--yes\` does not ask.
+Every command accepts \`--yes\` and \`-y\`, also one that has no question.
 
 ## Exit codes and environment
 

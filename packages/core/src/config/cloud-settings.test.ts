@@ -114,12 +114,12 @@ describe("settings of a cloud that cannot be", () => {
     ];
     expect(faults(fileOf("gcp", `${lines.join("\n")}\n`))).toEqual([
       '9 cloud.zones: zones does not fit: ["r1-a","r1-a"]',
-      "10 cloud.other_instance_types: other_instance_types is a list",
+      "10 cloud.other_instance_types: other_instance_types must be a list of texts",
       '11 cloud.bundle_url: bundle_url does not fit: "http://files.example/a.tar.gz"',
       "12 cloud.node_port: node_port does not fit: 70000",
       '13 cloud.heal_after: heal_after does not fit: "1s"',
       '14 cloud.node_credentials: node_credentials does not fit: "keys"',
-      "15 cloud.public_ip: public_ip is text",
+      "15 cloud.public_ip: public_ip must be true or false",
       "16 cloud.image: cloud.image is stored and shown, so it cannot hold a secret",
       "17 cloud.ssh_keys.0: cloud.ssh_keys.0 is stored and shown, so it cannot hold a secret",
     ]);

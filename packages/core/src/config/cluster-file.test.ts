@@ -128,11 +128,11 @@ describe("backups", () => {
       "keep = 0",
     ];
     expect(faults(`${local}[backup]\n${lines.join("\n")}\n`)).toEqual([
-      "6:1 backup.enabled: enabled is text",
+      "6:1 backup.enabled: enabled must be true or false",
       '7:1 backup.interval: interval does not fit: "hourly"',
       '8:1 backup.debounce: debounce does not fit: "50ms"',
       "9:1 backup.remote: remote does not fit",
-      "10:1 backup.remote_token: remote_token is a whole number",
+      "10:1 backup.remote_token: remote_token must be text in quotes",
       "11:1 backup.keep: keep does not fit: 0",
     ]);
     const parsed = parseClusterFile(`${local}[backup]\ninterval = "0s"\n`, nothing);
@@ -158,7 +158,7 @@ describe("a file with faults", () => {
       "8:1 cloud.region: ${env:REGION} is not set",
       "11:1 security.cluster_secret: ${secrets:cluster/secret} was not found",
       "13:2 rafts: rafts is not known: did you mean [raft]?",
-      "17:1 history.keep: keep is text",
+      "17:1 history.keep: keep must be a whole number",
       "18:1 history.size: size is not known in [history]: it belongs in [cluster]",
     ]);
   });
@@ -211,19 +211,19 @@ describe("a file with faults", () => {
   it.each([
     [`${local}[raft]\nelection_ticks = 9\n`, "6:1 raft.election_ticks: election_ticks is too small: 9"],
     [`${local}[raft]\nheartbeat_ticks = 5\n`, "5:2 raft.election_ticks: election_ticks is too small: 20"],
-    [`${local}[raft]\ntick_ms = 2.5\n`, "6:1 raft.tick_ms: tick_ms is a number"],
+    [`${local}[raft]\ntick_ms = 2.5\n`, "6:1 raft.tick_ms: tick_ms must be a whole number"],
     [`${local}[local]\nbase_port = 80\n`, "6:1 local.base_port: base_port does not fit: 80"],
     [`${local}[local]\nbase_port = 65530\n`, "6:1 local.base_port: base_port does not fit: 65530"],
     [`${local}[history]\nkeep = 99\n`, "6:1 history.keep: keep does not fit: 99"],
     [`${local}[security]\ncluster_secret = "short"\n`, "6:1 security.cluster_secret: cluster_secret does not fit"],
-    [`raft = 3\n${local}`, "1:1 raft: [raft] is a whole number"],
-    [`raft = 1979-05-27\n${local}`, "1:1 raft: [raft] is a date"],
-    [`backup = 07:32:00\n${local}`, "1:1 backup: [backup] is a date"],
-    [`${local}[raft]\ntick_ms = 1979-05-27\n`, "6:1 raft.tick_ms: tick_ms is a date"],
+    [`raft = 3\n${local}`, "1:1 raft: [raft] cannot be a whole number"],
+    [`raft = 1979-05-27\n${local}`, "1:1 raft: [raft] cannot be a date"],
+    [`backup = 07:32:00\n${local}`, "1:1 backup: [backup] cannot be a date"],
+    [`${local}[raft]\ntick_ms = 1979-05-27\n`, "6:1 raft.tick_ms: tick_ms must be a whole number"],
     [`${local}[cluster.more]\na = 1\n`, "5:10 cluster.more: more is not known in [cluster]"],
     ['[cluster]\nname = "a"\n[cloud]\nprovider = "hetzer"\n', '4:1 cloud.provider: provider does not fit: "hetzer"'],
     ['[cluster]\nname = "a"\nsize = 9\n[cloud]\nprovider = "local"\n', "3:1 cluster.size: size does not fit: 9"],
-    ['[cluster]\nname = true\n[cloud]\nprovider = "local"\n', "2:1 cluster.name: name is true or false"],
+    ['[cluster]\nname = true\n[cloud]\nprovider = "local"\n', "2:1 cluster.name: name must be text in quotes"],
     [
       '[cluster]\nname = "${secrets:cluster/secret}"\n[cloud]\nprovider = "local"\n',
       "2:1 cluster.name: cluster.name is stored and shown, so it cannot hold a secret",
@@ -323,6 +323,6 @@ it("a cluster file takes compound times and quoted numbers", () => {
 it("names a section that is written as a secret reference", () => {
   const text = 'security = "${secrets:key}"\n[cluster]\nname = "a"\n[cloud]\nprovider = "local"\n';
   expect(parseClusterFile(text, { env: {}, readSecret: () => "a secret" })).toMatchObject({
-    errors: [{ line: 1, key: "security", message: "[security] is text" }],
+    errors: [{ line: 1, key: "security", message: "[security] cannot be text" }],
   });
 });

@@ -185,18 +185,18 @@ export class ClusterReader extends TableReader<Section | Field> {
     }
   }
 
-  /** A value of the wrong type is described only by its type. One of the right type is repeated, if it is short and cannot be a secret. */
+  /** A value of the wrong type is not repeated. One of the right type is repeated, if it is short and cannot be a secret. */
   #reportWrongValue(path: Path, written: unknown, expected: string): void {
     const doc = findKeyDoc(path);
     // Only keys have documentation, so without one this is a section, or an entry of [[hosts]].
     if (doc === undefined) {
       const section = String(path[0]);
-      this.fault(path, `[${section}] is ${describeType(written)}`, `a section: ${headerOf(section)} and its keys below`);
+      this.fault(path, `[${section}] cannot be ${describeType(written)}`, `a section: ${headerOf(section)} and its keys below`);
       return;
     }
     const name = path.at(-1);
     if (!hasType[doc.type](written)) {
-      this.fault(path, `${name} is ${describeType(written)}`, `${doc.type}, ${exampleLine(path)}`);
+      this.fault(path, `${name} must be ${typeNames[doc.type]}`, `${doc.type}, ${exampleLine(path)}`);
       return;
     }
     const text = JSON.stringify(written);
@@ -249,6 +249,14 @@ export function valueAt(tree: unknown, path: Path): unknown {
 const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1();
 const describeExpected = (issue: SchemaIssue.Issue): string =>
   formatIssue(issue).issues[0]?.message.replace(/^Expected /, "") ?? "";
+
+const typeNames: Readonly<Record<KeyDoc["type"], string>> = {
+  text: "text in quotes",
+  "whole number": "a whole number",
+  "true or false": "true or false",
+  table: "a table",
+  "list of texts": "a list of texts",
+};
 
 const hasType: Readonly<Record<KeyDoc["type"], (value: unknown) => boolean>> = {
   text: (value) => typeof value === "string",

@@ -30,7 +30,7 @@ describe("[[hosts]]", () => {
 
   it.each([
     [head, /the number of hosts is 0/],
-    [`${head}[hosts]\naddress = "a"`, /is a table; right is: a section: \[\[hosts\]\]/],
+    [`${head}[hosts]\naddress = "a"`, /cannot be a table; right is: a section: \[\[hosts\]\]/],
     [`${head}[[host]]\naddress = "a"`, /did you mean \[\[hosts\]\]/],
     [`${one}[[hosts]]\nadress = "b"`, /^f:9:1 hosts.1.adress: .*did you mean address\?.*$/],
     [`${one}[[hosts]]\naddress = "A:7400"`, /^f:9:1 .*the same address/],

@@ -23,7 +23,7 @@ describe.each(providers)("the file to begin with for provider %s", (provider) =>
     for (const line of keys) {
       const one = text.replace(line, line.slice(2));
       // Keys that go together are told of as such; none is unknown or of a wrong value.
-      expect(faults(one).filter((fault) => /not known|does not fit|not TOML|is text/.test(fault))).toEqual([]);
+      expect(faults(one).filter((fault) => /not known|does not fit|not TOML|must be |cannot be text/.test(fault))).toEqual([]);
     }
     expect(Math.max(...text.split("\n").map((line) => (line.startsWith("# ") ? line.length : 0)))).toBeLessThan(200);
   });

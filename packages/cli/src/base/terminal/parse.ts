@@ -65,6 +65,9 @@ interface FlagsAndArguments {
 
 const dayMs = 86_400_000;
 
+/** Every command takes it, so that a script need not know which of them ask. Help lists it for those that do, which declare it. */
+const yes: Flag = { name: "yes", short: "y", kind: "switch", about: "do not ask" };
+
 /** Throws a usage Failure that names what is wrong, what would be right and where to read on. */
 export function parseCommandLine(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): Parsed {
   const table = { commands, groups };
@@ -247,7 +250,7 @@ function parseVerbAsName(line: SplitLine, commands: readonly CommandSpec[]): Par
 
 /** Separates flags from arguments. A flag with a value takes the next word whatever that is, even if it begins with "-". */
 function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArguments {
-  const flags = [...command.flags, ...globalFlags];
+  const flags = [...command.flags, ...globalFlags, yes];
   const values = new Map<string, FlagValue>();
   const positional: string[] = [];
   let hasOldFlagName = false;
@@ -262,7 +265,8 @@ function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArgu
       continue;
     }
     const flag = findFlag(word, flags);
-    if (flag === undefined) throw unknownFlag(word, command, positional);
+    // In `aether exec web apt install -y` the flag must not vanish without a word.
+    if (flag === undefined || (flag === yes && followsProgram(command, positional))) throw unknownFlag(word, command, positional);
     hasOldFlagName ||= isOldName(word, flag);
     if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, seeHelp(command.path));
     if (flag.kind === "switch") {
@@ -306,11 +310,13 @@ function attachedValue(word: string): string | undefined {
   return word.length === 2 ? undefined : word.slice(2);
 }
 
+/** In `aether exec web ls -l` the flag probably belongs to the program that is to run. */
+const followsProgram = ({ args }: CommandSpec, positionalSoFar: readonly string[]): boolean =>
+  args.at(-1)?.name === "command" && positionalSoFar.length >= args.length;
+
 function unknownFlag(word: string, command: CommandSpec, positionalSoFar: readonly string[]): Failure {
   const message = `${commandText(command.path)} has no flag ${withoutValue(word)}`;
-  // In `aether exec web ls -l` the flag probably belongs to the program that is to run.
-  const followsProgram = command.args.at(-1)?.name === "command" && positionalSoFar.length >= command.args.length;
-  if (followsProgram) return usage(message, "if it is the command's, write -- before the command");
+  if (followsProgram(command, positionalSoFar)) return usage(message, "if it is the command's, write -- before the command");
   const knownNames = [...listedFlags(command), ...globalFlags].map((flag) => flag.name);
   const nearName = suggest(withoutValue(word).replace(/^-+/, ""), knownNames);
   const ownHint = nearName === undefined ? seeHelp(command.path) : `did you mean: --${nearName}`;
@@ -404,7 +410,7 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, FlagVa
   const output = (values.get("output") ?? "table") as OutputFormat;
   if (!command.outputs.includes(output))
     throw usage(`${commandText(command.path)} has no output ${output}`, `it has: ${command.outputs.join(", ")}`);
-  const declared = [...command.flags, ...globalFlags, ...command.args.filter(({ many }) => many === true)];
+  const declared = [...command.flags, ...globalFlags, yes, ...command.args.filter(({ many }) => many === true)];
   const valueOf = (name: string): FlagValue | undefined => {
     const flag = declared.find((each) => each.name === name) ?? command.flags.find(({ aliases }) => aliases?.includes(name));
     if (flag === undefined) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);

@@ -3,7 +3,6 @@ import { randomBytes } from "node:crypto";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { RestartMembers, restartMs } from "@aether/core/internal/maintenance/restart/commands";
 import { clientOf, once, type MemberAnswer } from "../../base/context/api.ts";
-import { viewCluster } from "../../base/members/members.ts";
 import { restartMembers, type Rolled } from "../../base/members/restart-members.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { watchOperation } from "../../maintenance/operation/follow.ts";
@@ -29,8 +28,10 @@ export async function restartForConfiguration(a: Applying, featureLevel: number)
     await clientOf(connection.api).cluster.command(once({ body, timeoutMs: withinMs }));
     restarted.push(...(await followRestart(a, id)));
   }
-  const { members } = await viewCluster(connection, shell.home);
-  const away = members.filter(({ name, duty }) => duty !== "joining" && !answers.some(({ node }) => node === name));
+  // The log says who is a member. This computer may still know one that has left.
+  const { nodes: members } = await clientOf(connection.api).nodes.list();
+  const staying = members.filter(({ left, duty }) => !left && duty !== "joining" && duty !== "shutting-down");
+  const away = staying.filter(({ name }) => !answers.some(({ node }) => node === name));
   return { restarted, away: away.map(({ name }) => name).filter((name) => !restarted.includes(name)) };
 }
 

@@ -147,10 +147,10 @@ async function checkBundle(
   if (bundleUrl === null) {
     const { startFault } = await startProgram("ssh", ["-V"], shell.env).ended;
     if (startFault === undefined)
-      return passed(check, "bootstrap sends it over ssh (port 22); later machines get it from the members");
+      return passed(check, "the first machines get it over ssh (port 22); later machines get it from the members");
     return refused(
       check,
-      "bootstrap sends it over ssh, and there is no ssh in PATH",
+      "the first machines get it over ssh, and there is no ssh in PATH",
       `install the OpenSSH client, or set ${bundleHint}`,
     );
   }
@@ -218,12 +218,12 @@ function checkNodeCredentials(settings: CloudSettings, makes: readonly ResourceK
       "[aws] instance_profile, or exported keys and no [aws] profile",
     );
   if (settings.nodeCredentials === "forward")
-    return passed(check, "with the credentials of whoever bootstraps, which lie on every node");
+    return passed(check, "with the credentials of whoever creates the cluster, which lie on every node");
   const { aws, gcp, azure, provider: name } = settings;
   const identity = { hetzner: undefined, aws: aws.instance_profile, gcp: gcp.service_account, azure: azure.identity }[name];
   if (identity !== undefined) return passed(check, `as ${identity}`);
-  if (makes.includes("identity")) return passed(check, "with an identity that bootstrap creates");
-  const hint = `${identityKeys[name]}; or, before bootstrap, [cloud] create_identity = true or node_credentials = "forward"`;
+  if (makes.includes("identity")) return passed(check, "with an identity that is created with the cluster");
+  const hint = `${identityKeys[name]}; or, for a new cluster, [cloud] create_identity = true or node_credentials = "forward"`;
   if (makes.includes("load-balancer"))
     return refused(check, "they have no identity, so the load balancer would get no targets", hint);
   return warned(check, "they have no identity: neither scale nor heal will make machines", hint);

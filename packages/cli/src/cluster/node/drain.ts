@@ -53,10 +53,15 @@ export const run: Run = async (call, shell) => {
         `to run an instance elsewhere, move its data: aether volume migrate ${[...evacuation.volumes][0]}\n`,
     );
   const next =
-    duty === "decommissioned"
-      ? `${name} is drained; next: aether node shutdown ${name}, or undrain`
-      : `${name} is ${dutyWord(duty)}`;
-  printResult(call, shell, { name, duty }, next);
+    evacuation.volumes.size > 0
+      ? `to put it back on duty: aether node undrain ${name}`
+      : `next: aether node shutdown ${name}, or undrain`;
+  printResult(
+    call,
+    shell,
+    { name, duty },
+    duty === "decommissioned" ? `${name} is drained; ${next}` : `${name} is ${dutyWord(duty)}`,
+  );
   return exit.done;
 };
 

@@ -14,6 +14,7 @@ import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
 import { instanceLine, nextText, stateLine, stuckText } from "./text.ts";
 import { giveUpIfUnrunnable } from "./unrunnable.ts";
+import { publishedPortLines } from "./published-ports.ts";
 
 export interface Following {
   readonly connection: Connection;
@@ -100,7 +101,7 @@ export function instanceReporter(): (deployment: DeploymentShown, tell: (line: s
       const line = instanceLine(instance);
       const hasChanged = told.has(instance.name) ? told.get(instance.name) !== line : instance.stage !== "done";
       told.set(instance.name, line);
-      if (hasChanged && instance.stage !== "pending") tell(line);
+      if (hasChanged && instance.stage !== "pending") tell(`instance ${line}`);
     }
   };
 }
@@ -158,8 +159,10 @@ async function conclude(
       );
     const isUnserved = service !== null && service.routes.length > 0 && service.addresses.length === 0;
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
+    const workload = service === null ? null : await orNull(readWorkload(connection.api, one.workload));
+    const ports = workload === null ? [] : publishedPortLines(workload);
     shell.out(
-      [stateLine(one), nextText(one) ?? [], service?.addresses ?? []]
+      [stateLine(one), nextText(one) ?? [], service?.addresses ?? [], ports]
         .flat()
         .map((line) => `${line}\n`)
         .join(""),

@@ -159,7 +159,7 @@ const stories: readonly (readonly [
     [poolFault(false, "db.0.data@old")],
     warned(),
   ],
-  ["backup-failing:prod critical", "aether backup trigger", [sample("BackupFailed")], sample("BackupRecorded")],
+  ["backup-failing:prod critical", "aether backup create", [sample("BackupFailed")], sample("BackupRecorded")],
   ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed")], sample("BackupPushed")],
   [
     "artifact-not-at-remote:prod warning",
@@ -175,7 +175,7 @@ const stories: readonly (readonly [
   ],
   [
     "certificate-ending:shop.example.com warning",
-    "aether tls renew shop.example.com",
+    "aether ingress tls renew shop.example.com",
     [sample("HostCertificateWanted"), issued(20)],
     issued(25),
   ],
@@ -187,13 +187,13 @@ const stories: readonly (readonly [
   ],
   [
     "certificate-ending:shop.example.com critical",
-    "aether tls renew shop.example.com",
+    "aether ingress tls renew shop.example.com",
     [sample("HostCertificateWanted"), issued(5)],
     issued(89),
   ],
   [
     "deployment-waits:web.2 warning",
-    "aether deploy promote web.2",
+    "aether app promote web.2",
     [sample("DeploymentRequested"), advanced("started"), sample("DeploymentAdvanced")],
     advanced("promoted"),
   ],
@@ -308,19 +308,19 @@ const stories: readonly (readonly [
   ],
   [
     "volume-backup-failing:db.0.data warning",
-    "aether volume jobs db.0.data",
+    "aether volume job list db.0.data",
     [sample("VolumeBound"), ...backupJob("00000001", "failed")],
     backupJob("00000002", "succeeded"),
   ],
   [
     "volume-backup-failing:db.0.data warning",
-    "aether volume jobs db.0.data",
+    "aether volume job list db.0.data",
     [sample("VolumeBound"), ...backupJob("00000001", "failed", "verify"), ...backupJob("00000002", "succeeded")],
     backupJob("00000003", "succeeded", "verify"),
   ],
   [
     "volume-backup-failing:db.0.data warning",
-    "aether volume jobs db.0.data",
+    "aether volume job list db.0.data",
     [sample("VolumeBound"), ...backupJob("00000001", "failed", "snapshot"), ...backupJob("00000002", "succeeded")],
     backupJob("00000003", "succeeded", "snapshot"),
   ],
@@ -336,7 +336,7 @@ const stories: readonly (readonly [
     [sample("InstanceConditionRaised")],
     sample("InstanceConditionResolved"),
   ],
-  ["routes-unserved:shop warning", "aether entrance open NODE", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
+  ["routes-unserved:shop warning", "aether ingress open NODE", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
   [
     "feed-failing:office warning",
     "aether service feed list",
@@ -351,7 +351,7 @@ const stories: readonly (readonly [
   ],
   [
     "deployment-failed:web.2 critical",
-    "aether deploy status web.2",
+    "aether app status web.2",
     [
       sample("DeploymentRequested"),
       advanced("started"),
@@ -374,7 +374,7 @@ function expectOnly(bench: AlertBench, alert: string): string {
   expect(bench.firing).toEqual([alert]);
   const { next, action } = showFiring(bench.world)[0]!;
   parseCommandLine(next.command.split(" ").slice(1), commands, groups);
-  expect(action !== null).toBe(/backup (trigger|push)|tls|deploy promote|fence|abandon|cluster start/.test(next.command));
+  expect(action !== null).toBe(/backup (create|push)|tls|app promote|fence|abandon|cluster start/.test(next.command));
   expect(
     action === null || allRoutes.some(({ method, path }) => method === action.method && pathPattern(path).test(action.path)),
   ).toBe(true);

@@ -42,7 +42,7 @@ export const remove: Run = (call, shell) =>
     const heldBy = (await orNull(clientOf(api).secrets.get(name)))?.heldBy;
     if (heldBy !== undefined) {
       const risk = `the data in ${some(heldBy)} may need the value of ${name}, and a value that is generated later will differ`;
-      if (shell.inIsTerminal && !call.switched("force")) await confirm(shell, risk, false);
+      if (shell.inIsTerminal && !call.switched("force")) await confirm(shell, risk, call.switched("yes"));
       else shell.err(`warning: ${risk}\n`);
     }
     const { index } = await clientOf(api).secrets.remove(name, {

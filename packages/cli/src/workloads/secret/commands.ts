@@ -1,6 +1,6 @@
 /** `aether secret …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson, text } from "../../base/terminal/flags.ts";
+import { allOutputs, tableAndJson, text, yes } from "../../base/terminal/flags.ts";
 
 const name = { name: "name", about: "its path: db/password, or tenants/shop/db/password", completion: "secret" } as const;
 const store = { name: "name", about: "the store's name" };
@@ -46,7 +46,7 @@ export const secretCommands: readonly CommandSpec[] = [
     summary: "Remove a secret that nothing uses",
     examples: [{ line: "aether secret remove db/password", about: "" }],
     args: [name],
-    flags: [{ name: "force", kind: "switch", about: "although it is in use; the next start of those workloads fails" }],
+    flags: [{ name: "force", kind: "switch", about: "although it is in use; the next start of those workloads fails" }, yes],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./change.ts")).remove }),
   },

@@ -15,7 +15,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     check: ({ failed }) =>
       failed && {
         summary: `backups fail: ${reason(failed)}`,
-        next: { when: "fix the cause, then", command: "aether backup trigger" },
+        next: { when: "fix the cause, then", command: "aether backup create" },
         needsPerson: true,
         action: post("Back up now", "/v1/backups", {}),
       },

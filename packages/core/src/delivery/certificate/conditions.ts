@@ -30,7 +30,7 @@ function checkIssued({ issued, failure }: CertificateRow, host: string, now: num
   return {
     summary: failure === null ? fact : `${fact}: ${failure.message}`,
     severity: issued !== null && left < 1 / 12 ? "critical" : "warning",
-    next: { when: "fix the cause, then", command: `aether tls renew ${host.includes("*") ? quoted(host) : host}` },
+    next: { when: "fix the cause, then", command: `aether ingress tls renew ${host.includes("*") ? quoted(host) : host}` },
     needsPerson: true,
     action: post("Renew now", `/v1/tls/certificates/${encodeURIComponent(host)}/renew`),
   };

@@ -12,17 +12,17 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       if (waiting === null) return null;
       const summary = `deployment ${id} waits${reason === "" ? "" : `: ${reason}`}`;
       if (waiting.for === "proxy-behind")
-        return { summary, next: { when: "to see which entrance is late", command: "aether entrance list" } };
+        return { summary, next: { when: "to see which entrance is late", command: "aether ingress list" } };
       if (waiting.for === "stable-unhealthy")
-        return { summary, next: { when: "to see both versions", command: `aether deploy status ${id}` }, needsPerson: true };
+        return { summary, next: { when: "to see both versions", command: `aether app status ${id}` }, needsPerson: true };
       const isPaused = waiting.for === "paused";
-      const command = isPaused ? `aether deploy resume ${id}` : `aether deploy promote ${id}`;
+      const command = isPaused ? `aether app resume ${id}` : `aether app promote ${id}`;
       const action = isPaused
         ? post("Resume", `/v1/deployments/${id}/resume`, {})
         : post("Promote", `/v1/deployments/${id}/promote`, {});
       return {
         summary,
-        next: { when: `to go on (to go back: aether deploy rollback ${id})`, command },
+        next: { when: `to go on (to go back: aether app cancel ${id})`, command },
         needsPerson: true,
         action,
       };
@@ -38,7 +38,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       state === "failed" && deploymentsOf(world, serviceOf(id))[0]?.id === id
         ? {
             summary: `deployment ${id} has failed: ${reason}`,
-            next: { when: "to see what runs", command: `aether deploy status ${id}` },
+            next: { when: "to see what runs", command: `aether app status ${id}` },
             needsPerson: true,
           }
         : null,

@@ -13,7 +13,7 @@ export const routesUnserved: Condition<RoutingRow> = {
       ? null
       : {
           summary: `the routes of ${name} lead nowhere: no node is an entrance`,
-          next: { when: "to open one", command: "aether entrance open NODE" },
+          next: { when: "to open one", command: "aether ingress open NODE" },
           needsPerson: true,
         },
 };

@@ -176,7 +176,7 @@ export class ConditionEvaluator extends RuleEvaluator {
       // A defect in one condition must not silence all rules.
       const next = {
         when: "this is a defect in Aether; to go on without the rule",
-        command: `aether alerts rule set ${this.rule.name} --off`,
+        command: `aether alert rule set ${this.rule.name} --off`,
       };
       return { summary: `rule ${this.rule.name} cannot evaluate ${subject}: ${String(error)}`, next };
     }

@@ -97,7 +97,7 @@ it("a deployment whose versions both fail offers no promotion", () => {
   const row = { waiting: { for: "stable-unhealthy" }, reason: "" } as DeploymentRow;
   expect(waits?.check(row, "web.2", new AlertBench().world, 0)).toEqual({
     summary: "deployment web.2 waits",
-    next: { when: "to see both versions", command: "aether deploy status web.2" },
+    next: { when: "to see both versions", command: "aether app status web.2" },
     needsPerson: true,
   });
 });

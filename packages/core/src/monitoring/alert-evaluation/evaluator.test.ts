@@ -38,7 +38,7 @@ describe("a threshold", () => {
   it("of CPU leads to the instances that use it", () => {
     const bench = benchOf("a1");
     bench.wait(minutes(30), { a1: { cpu: 99 } });
-    expect(showFiring(bench.world)).toMatchObject([{ next: { command: "aether top --node a1" } }]);
+    expect(showFiring(bench.world)).toMatchObject([{ next: { command: "aether workload top --node a1" } }]);
   });
 
   it("becomes critical, and comes back through the band of each level", () => {

@@ -188,7 +188,7 @@ export abstract class RuleEvaluator {
       subjects,
       severity,
       summary: overflowSummary(this.rule.name, subjects),
-      next: { when: "to see them all", command: `aether alerts show ${this.rule.name}:${overflowSubject}` },
+      next: { when: "to see them all", command: `aether alert show ${this.rule.name}:${overflowSubject}` },
       needsPerson: added.some(({ needsPerson }) => needsPerson) || logged?.row.needsPerson === true,
       action: null,
     });

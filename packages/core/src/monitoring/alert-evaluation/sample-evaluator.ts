@@ -24,8 +24,9 @@ export const staleMs = 60_000;
 const pointsMax = 10;
 
 function nextFor(node: string, measure = "") {
-  if (/^(cpu|load)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node}` };
-  if (/^(memory|swap)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node} --sort memory` };
+  if (/^(cpu|load)/.test(measure)) return { when: "to see what uses it", command: `aether workload top --node ${node}` };
+  if (/^(memory|swap)/.test(measure))
+    return { when: "to see what uses it", command: `aether workload top --node ${node} --sort memory` };
   return { when: "to see its load", command: `aether node top ${node}` };
 }
 

@@ -12,7 +12,7 @@ export const receiverConditions: readonly Condition<ReceiverRow>[] = [
         ? null
         : {
             summary: `receiver ${name} fails: ${fault.text}`,
-            next: { when: "fix the cause, then", command: `aether alerts test ${name}` },
+            next: { when: "fix the cause, then", command: `aether alert receiver test ${name}` },
             needsPerson: true,
             action: post("Send a test", `/v1/receivers/${name}/test`),
           },
@@ -26,7 +26,7 @@ export const receiverConditions: readonly Condition<ReceiverRow>[] = [
       paused === "restored"
         ? {
             summary: `receiver ${name} has come from a backup, and is told nothing yet`,
-            next: { when: "if this cluster is the real one and no copy", command: `aether alerts receiver resume ${name}` },
+            next: { when: "if this cluster is the real one and no copy", command: `aether alert receiver resume ${name}` },
             needsPerson: true,
             action: post("Resume", `/v1/receivers/${name}/resume`),
           }

@@ -55,7 +55,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
   },
   {
     name: "job-overdue",
-    about: "a scheduled job's due time has passed, and its run before has not ended",
+    about: "a scheduled job's due time has passed, and its previous run is still going",
     severity: "warning",
     forMs: 60_000,
     recheckMs: 15_000,
@@ -135,7 +135,7 @@ function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: n
   // Time alone makes a run overdue, without a change of any row. "unknown" has the check repeated.
   if (now < nextRunAt + overdueAfterMs) return "unknown";
   const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
-  return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...showHint(name), when } };
+  return { summary: `job ${name} is overdue: its previous run is still going`, next: { ...showHint(name), when } };
 }
 
 function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number): Verdict {

@@ -32,7 +32,7 @@ export const volumeBackupFailing: Condition = {
     if (what === undefined) return null;
     return {
       summary: `the last ${what} of volume ${id} has failed`,
-      next: { when: "to see why", command: `aether volume jobs ${id}` },
+      next: { when: "to see why", command: `aether volume job list ${id}` },
       needsPerson: true,
     };
   },

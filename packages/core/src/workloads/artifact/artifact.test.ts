@@ -78,6 +78,6 @@ describe("artifacts", () => {
     const now = readyCluster(1);
     upload(then, a, "1");
     upload(now, b, "1");
-    expect(artifactBackup.check?.(now.world, then.world, new Set([a]))?.hint).toBe("first: aether artifact delete web:1");
+    expect(artifactBackup.check?.(now.world, then.world, new Set([a]))?.hint).toBe("first: aether artifact remove web:1");
   });
 });

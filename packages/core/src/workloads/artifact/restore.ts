@@ -36,7 +36,7 @@ export const artifactBackup: BackupCodec<ArtifactRow> = {
         return reject(
           "conflict",
           `artifact ${taken} has other content now than in the backup`,
-          `first: aether artifact delete ${taken}`,
+          `first: aether artifact remove ${taken}`,
         );
     }
     return null;

@@ -107,10 +107,10 @@ describe("a hint", () => {
   it("of an alert does too, and so does its summary", () => {
     const bench = new NamesBench();
     bench.add("blog", "db");
-    const next = { when: "to go on", command: "aether deploy promote blog-db.2" };
+    const next = { when: "to go on", command: "aether app promote blog-db.2" };
     expect(withNames(bench.world, "deployment", "blog-db.2", { summary: "deployment blog-db.2 waits", next })).toEqual({
       summary: "deployment blog/db.2 waits",
-      next: { when: "to go on", command: "aether deploy promote blog/db.2" },
+      next: { when: "to go on", command: "aether app promote blog/db.2" },
     });
   });
 });

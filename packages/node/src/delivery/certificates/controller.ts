@@ -195,7 +195,7 @@ class Issuer implements Reconciler {
 
   async #fromAcme(host: string, choice: ChallengeChoice, replaces: string | undefined, signal: AbortSignal): Promise<string> {
     const server = this.#context.world.get(acmeServers, acmeId)?.row;
-    if (server === undefined) throw new Error("no ACME server is named; see: aether tls acme --help");
+    if (server === undefined) throw new Error("no ACME server is named; see: aether ingress tls acme --help");
     if (choice.kind === "none") throw new Error(choice.why);
     const [{ obtainCertificate }, accountKey] = await Promise.all([import("./acme.ts"), this.#accountKey()]);
     const publish = async (challenge: { readonly token: string; readonly answer: string }): Promise<void> => {

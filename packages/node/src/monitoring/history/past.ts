@@ -257,7 +257,7 @@ const abandoned = reject("deadline", "the read of the past was given up", "ask a
 const beyondHorizon = ({ index, at }: Moment): Rejection =>
   reject(
     "compacted",
-    `this member shows the world from entry ${index} on, ${new Date(at).toISOString()}`,
+    `the history of this member reaches back only to entry ${index}, of ${new Date(at).toISOString()}`,
     "raise [history] keep for a longer reach; earlier states are in backups: aether backup list",
   );
 

@@ -154,7 +154,7 @@ async function withRepository(job: Job, restic: Restic, work: () => Promise<void
 /** `cause`: restic's error that says that there is none. */
 export async function makeRepository(job: Job, restic: Restic, cause: unknown): Promise<void> {
   const location = job.order.policy.repository?.location ?? "";
-  const refresh = `aether volume backups ${job.order.volume} --refresh`;
+  const refresh = `aether volume backup list ${job.order.volume} --refresh`;
   if (!job.order.mayInit)
     throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause });
   if (location.startsWith("/") && !(await isFolder(location)))

@@ -88,7 +88,7 @@ export async function findBackup(job: Job, restic: Restic, from: string, backup:
   const [stored, other] = claimBackups(job.order, await restic.list(), from).filter(({ id }) => id.startsWith(backup));
   if (stored !== undefined && other === undefined) return stored;
   const count = stored === undefined ? "no" : "more than one";
-  throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);
+  throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backup list ${volume} --refresh`);
 }
 
 /** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */
