@@ -85,9 +85,6 @@ function findOldSpelling(words: readonly string[]): string | null {
   return own.find((word) => oldFlags.includes(word.split("=", 1)[0] ?? "")) ?? null;
 }
 
-/** Its one hint is for a cluster of 0.5.0, and is part of a restore plan, whose digest the members of both releases must agree on. */
-const inDigest = "core/src/delivery/application/restore.ts";
-
 describe("what people are told to type", () => {
   const mentions = texts.flatMap(({ file, text }) =>
     [...text.matchAll(mention)].map(([, quote, line = ""]) => ({ file, line, words: wordsOf(line), isNamed: quote === "`" })),
@@ -150,7 +147,7 @@ describe("what people are told to type", () => {
           words: wordsOf(line),
         })),
       );
-    const wrong = [...mentions.filter(({ file }) => file !== inDigest), ...onPages].flatMap(({ file, words }) => {
+    const wrong = [...mentions, ...onPages].flatMap(({ file, words }) => {
       const old = findOldSpelling(words);
       return old === null ? [] : [`${file}: aether ${words.join(" ")}: ${old}`];
     });

@@ -19,14 +19,20 @@ export const stakesText = (stakes: Stakes | undefined): string =>
 
 /**
  * Prints the stakes on stderr, and returns the fields that carry the consent in the request. For each volume that needs consent and is not
- * in `confirmed` it asks on the terminal, and fails without one. `--yes` has no say here, because it names no volume.
+ * in `confirmed` it asks on the terminal, and fails without one. `--yes` has no say here, because it names no volume. `wayToKeep`
+ * is a step that saves the data, and is offered before the consent.
  */
-export async function confirmStakes(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
+export async function confirmStakes(
+  shell: Shell,
+  stakes: Stakes | undefined,
+  confirmed: readonly string[],
+  wayToKeep?: string,
+): Promise<Consent> {
   // That a workload's first volume starts empty is worth a line in a plan, and not at every first run.
   const isFirstVolume = ({ effect, insteadOf }: VolumeAtStake): boolean => effect === "empty" && insteadOf === undefined;
   const notable = stakes && { ...stakes, volumes: stakes.volumes.filter((stake) => !isFirstVolume(stake)) };
   if (notable !== undefined && hasStakes(notable)) shell.err(stakesText(notable));
-  return askForConsent(shell, stakes, confirmed);
+  return askForConsent(shell, stakes, confirmed, adviseOn, wayToKeep);
 }
 
 /** The same for a command that has shown the stakes as a part of its plan. The default advice is for a change that comes from a file. */
@@ -35,6 +41,7 @@ export async function askForConsent(
   stakes: Stakes | undefined,
   confirmed: readonly string[],
   advise = adviseOn,
+  wayToKeep?: string,
 ): Promise<Consent> {
   // The list may be missing or outdated, and the member judges by its own. So the consent has all that the person has named.
   if (stakes === undefined) return consentTo(confirmed);
@@ -47,9 +54,11 @@ export async function askForConsent(
   const subject = missing.length === 1 ? `volume ${firstName}` : `${missing.length} volumes`;
   const advice = advise(missing);
   if (!shell.inIsTerminal) {
-    const hint = [`if that is what you want, add ${formatConfirmFlag(missing)}`, ...advice].join("; ");
+    const opening = wayToKeep === undefined ? "if that is what you want" : `${wayToKeep}; only to give the data up`;
+    const hint = [`${opening}, add ${formatConfirmFlag(missing)}`, ...advice].join("; ");
     throw new Failure(exit.rejected, `this needs your consent for ${subject}, and there is no terminal to ask on`, hint);
   }
+  if (wayToKeep !== undefined) shell.err(`note: ${wayToKeep}\n`);
   const word = missing.length === 1 ? firstName : subject;
   const typed = await shell.ask(`This needs your consent for ${subject}.\nType ${word} to go on: `);
   if (typed.trim() !== word) throw new Failure(exit.rejected, "not confirmed: nothing was changed", advice.join("; "));

@@ -8,6 +8,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { followFrom, heldSpan, readSpan, startOfLast, startOfTime, type Reading, type Span } from "./feed.ts";
 import { renderEntry } from "./render.ts";
 import { notHeld, parseThing, storedThing } from "./thing.ts";
+import { orNull } from "../../base/placement/read.ts";
 
 interface Query {
   readonly from: number | undefined;
@@ -55,7 +56,7 @@ export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], 
   if (start === null && held.from > 1) onGap(held.from);
   const next = await readSpan(api, { from: start ?? held.from, to: held.to }, reading);
   // The event feed does not report a mistyped noun, but the history route does.
-  if (isEmpty && query.thing !== undefined) await warnOfNoun(api, parseThing(query.thing).noun, shell);
+  if (isEmpty && query.thing !== undefined) await warnOfNoun(api, query.thing, shell);
   if (next === null || (!query.follow && next > held.to)) return;
   if (!query.follow) {
     const message = `the connection broke, and the member that took over has not reached index ${next} of ${held.to}`;
@@ -69,12 +70,22 @@ export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], 
 }
 
 /** Prints a note if the cluster has no such noun. The id "-" is arbitrary: only the refusal is of interest. */
-async function warnOfNoun(api: Api, noun: string, shell: Shell): Promise<void> {
+async function warnOfNoun(api: Api, thing: string, shell: Shell): Promise<void> {
   await clientOf(api)
-    .log.history(noun, "-", { query: { limit: 1, consistency: "stale" } })
-    .catch((error: unknown) => {
-      if (error instanceof Failure && error.message.includes("no noun")) shell.err(`note: ${error.message}; ${error.hint}\n`);
+    .log.history(parseThing(thing).noun, "-", { query: { limit: 1, consistency: "stale" } })
+    .catch(async (error: unknown) => {
+      if (!(error instanceof Failure) || !error.message.includes("no noun")) return;
+      shell.err(`note: ${error.message}; ${(await suggestServices(api, thing)) ?? error.hint}\n`);
     });
+}
+
+/** For `shop/web`, `app/shop` and `service/shop/web`, which other commands take. The log has no entries under those names. */
+async function suggestServices(api: Api, thing: string): Promise<string | undefined> {
+  const typed = thing.replace(/^(?:app|service)\//, "");
+  const { services = [] } = (await orNull(clientOf(api).applications.list({ query: { consistency: "stale" } }))) ?? {};
+  const meant = services.filter(({ application, name, fullName }) => [application, name, fullName].includes(typed));
+  const lines = meant.map(({ name, fullName = name }) => `\n  aether events --for app-service/${fullName}`);
+  return lines.length === 0 ? undefined : `did you mean:${lines.join("")}`;
 }
 
 /** The index to begin at: the latest that the flags allow. Null means the oldest entry that the log holds, which may be less than is wanted. */

@@ -89,7 +89,7 @@ it("a pool's database outlives a replaced and a deleted machine", { timeout: 420
       .poll(() => aether(line, null), { timeout: 15_000, interval: 3_000 })
       .toContain(`the machine of ${node} was deleted`);
     const output = await aether(line, null);
-    expect(output).toContain("aether volume restore db.0.data");
+    expect(output).toContain(`aether node recover ${node}`);
     expect(output).not.toMatch(/node power|fence start/);
   }
 

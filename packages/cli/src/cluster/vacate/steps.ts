@@ -11,7 +11,7 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import type { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
+import { findWayToKeep, readDiskStakes } from "../../storage/volume/disk-stakes.ts";
 import { warnOfDrain } from "./drain-first.ts";
 import { moveVolumes, planVolumeMoves } from "./move-volumes.ts";
 
@@ -40,7 +40,7 @@ export async function emptyDisk(r: Vacating, api: Api, node: NodeAnswer, plan: D
   progress.end();
   const { moves, stuck } = await planVolumeMoves(api, shell, node, givenUp);
   await plan.checkMoves?.(moves);
-  await confirmLoss(r, { volumes: stuck, serving: [] });
+  await confirmLoss(r, api, node.name, { volumes: stuck, serving: [] });
   const migrated = moves.flatMap(({ instance, users }) => users ?? instance ?? []);
   shell.err(await warnOfDrain(api, node, migrated));
   const first = moves.length === 0 ? "" : "moves those volumes, ";
@@ -49,16 +49,17 @@ export async function emptyDisk(r: Vacating, api: Api, node: NodeAnswer, plan: D
   await confirmRemainingVolumes(r, api, node.name);
 }
 
-async function confirmLoss({ shell, progress, givenUp }: Vacating, stakes: Stakes): Promise<void> {
+async function confirmLoss({ shell, progress, givenUp }: Vacating, api: Api, node: string, stakes: Stakes): Promise<void> {
   progress.end();
-  const { confirmVolumes = [] } = await confirmStakes(shell, stakes, givenUp);
+  const wayToKeep = await findWayToKeep(api, node, unconfirmedVolumes(stakes, givenUp));
+  const { confirmVolumes = [] } = await confirmStakes(shell, stakes, givenUp, wayToKeep);
   givenUp.push(...confirmVolumes.filter((volume) => !givenUp.includes(volume)));
 }
 
 /** Asks for the volumes that the node still has, unless all of them are given up already. */
 export async function confirmRemainingVolumes(r: Vacating, api: Api, name: string): Promise<void> {
   const stakes = await readDiskStakes(api, name);
-  if (unconfirmedVolumes(stakes, r.givenUp).length > 0) await confirmLoss(r, stakes);
+  if (unconfirmedVolumes(stakes, r.givenUp).length > 0) await confirmLoss(r, api, name, stakes);
 }
 
 export function viewWithLeader(connection: Connection, { home }: Shell): Promise<ClusterView> {

@@ -25,6 +25,7 @@ export const run: Run = (call, shell) =>
       list.length === 0
         ? "there are no applications; see: aether deploy --help\n"
         : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns) +
+          (call.output === "wide" ? "" : problemsText(list)) +
           jobsTable(list, shell) +
           (name === undefined ? "" : failuresText(list));
     if (!call.switched("watch")) {
@@ -43,6 +44,15 @@ function shownState({ state, failing, isInMaintenance }: ServiceShown): string {
   const shown = failing === undefined ? state : "failing";
   if (isInMaintenance !== true) return shown;
   return shown === "running" ? "in maintenance" : `${shown}, in maintenance`;
+}
+
+const problemOf = ({ trouble, failing }: ServiceShown): string => printable(failing?.reason ?? trouble ?? "");
+
+/** Below the table, because the addresses leave a sentence no room in it. */
+function problemsText(list: readonly ServiceShown[]): string {
+  const affected = list.filter((one) => one.failing !== undefined || (one.state === "degraded" && one.trouble !== null));
+  const lines = affected.map((one) => `${one.fullName ?? one.name}: ${problemOf(one)}\n`);
+  return lines.length === 0 ? "" : `\n${lines.join("")}`;
 }
 
 const failuresText = (list: readonly ServiceShown[]): string =>
@@ -84,10 +94,5 @@ const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<S
   { title: "COPY OF", cell: ({ copyOf }) => copyOf ?? "-", wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   { title: "SCALED", cell: ({ scaled }) => (scaled === null ? "-" : `${printable(scaled.cause)} (${scaled.by})`), wide: true },
-  {
-    title: "TROUBLE",
-    cell: ({ trouble, failing }) => printable(failing?.reason ?? trouble ?? ""),
-    long: "wrap",
-    wide: list.every(({ state, failing }) => state !== "degraded" && failing === undefined),
-  },
+  { title: "TROUBLE", cell: problemOf, wide: true },
 ];

@@ -222,7 +222,7 @@ const stories: readonly (readonly [
   ],
   [
     "workload-unplaced:web critical",
-    "aether workload show web",
+    "aether why workload/web",
     [sample("WorkloadDeclared"), sample(AuctionFailed.type, { id: "web" })],
     sample("WorkloadStopped"),
   ],

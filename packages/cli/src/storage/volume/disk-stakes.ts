@@ -1,5 +1,5 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
-import { withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -8,6 +8,7 @@ import { volumesRoute } from "../../base/placement/volumes.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readCatalogs } from "./backup-api.ts";
+import { readNode } from "../../base/members/row.ts";
 
 /** A member of 0.6.0 lacks the route. Then the list of volumes tells. */
 export async function readDiskStakes(api: Api, node: string): Promise<Stakes> {
@@ -23,8 +24,26 @@ export async function confirmDiskLoss(
   disk: "erased" | "kept" = "erased",
 ): Promise<readonly string[]> {
   const stakes = await readDiskStakes(api, node);
-  const { confirmVolumes = [] } = await confirmStakes(shell, disk === "kept" ? withDiskKept(stakes) : stakes, confirmed);
+  const wayToKeep = await findWayToKeep(api, node, unconfirmedVolumes(stakes, confirmed));
+  const { confirmVolumes = [] } = await confirmStakes(
+    shell,
+    disk === "kept" ? withDiskKept(stakes) : stakes,
+    confirmed,
+    wayToKeep,
+  );
   return confirmVolumes;
+}
+
+/** The step that saves these volumes of the node. Undefined if there are none. */
+export async function findWayToKeep(api: Api, node: string, volumes: readonly VolumeAtStake[]): Promise<string | undefined> {
+  const [first] = volumes;
+  if (first === undefined) return undefined;
+  const row = await orNull(readNode(api, node));
+  if (row?.agent?.contact === "reachable") return `to keep the data, move it first: aether volume migrate ${first.volume}`;
+  const canComeBack = volumes.some(({ lastBackupAt, copiesOn = [] }) => lastBackupAt !== null || copiesOn.length > 0);
+  return canComeBack
+    ? `first bring the data back on other nodes: aether node recover ${node}`
+    : `there is no copy and no backup, so to keep the data, bring the host of ${node} back`;
 }
 
 /** By the volume's id, for those that have a backup. */

@@ -5,6 +5,7 @@ import { diskFull, whyDiskIsFull } from "./full-disk.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
 import { describeDeletedMachine } from "../member/deleted-machine.ts";
+import { recoveryRemedy } from "../member/recovery-remedy.ts";
 
 export const nodeLost: Condition<AgentRow> = {
   name: "node-lost",
@@ -23,7 +24,10 @@ export const nodeLost: Condition<AgentRow> = {
     )
       return null;
     if (row.contact !== "lost" || world.get(members, name)?.row.contact === "lost") return "unknown";
-    return { summary: `node ${name} is lost`, next: { when: "to see what ran there", command: `aether node show ${name}` } };
+    return {
+      summary: `node ${name} is lost`,
+      next: recoveryRemedy(world, name) ?? { when: "to see what ran there", command: `aether node show ${name}` },
+    };
   },
 };
 

@@ -92,7 +92,7 @@ describe("a restore", () => {
     const why = (more: readonly WantedThing[]): string[] =>
       planRestore(registry, bench.world, more, everything).kept.map((kept) => `${kept.noun}/${kept.id}: ${kept.why}`);
     expect(why(things)).toEqual([
-      "cluster/home: it has 4 members and the backup says 3: aether cluster scale --nodes N changes that",
+      "cluster/home: it has 4 members and the backup says 3: aether cluster scale --members N changes that",
       "node/n2: it is shutting down, and does not come back",
       "node/n4: nodes are not removed by a restore: aether node shutdown NODE does it",
     ]);

@@ -14,5 +14,5 @@ export function restoreCluster(_id: string, now: ClusterRow | undefined, wanted:
   if (wanted === undefined) return "the backup is of another cluster: this one keeps its identity";
   const { size } = (wanted ?? {}) as { readonly size?: unknown };
   if (size === now.size) return [];
-  return `it has ${now.size} members and the backup says ${String(size)}: aether cluster scale --nodes N changes that`;
+  return `it has ${now.size} members and the backup says ${String(size)}: aether cluster scale --members N changes that`;
 }

@@ -1,11 +1,11 @@
 /** What people are told about a node whose cloud machine was deleted. The status, alerts, fences and `aether why` all use these words. */
 import * as Schema from "effect/Schema";
 import type { World } from "../../kernel/world.ts";
-import { catalogOf } from "../../storage/backup/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { agentLifecycle, agents } from "../agent/state.ts";
 import { cloudInstances, deletedAtVendor, type CloudInstanceRow } from "../cloud-instance/state.ts";
 import { members } from "./state.ts";
+import { recoveryRemedy } from "./recovery-remedy.ts";
 
 export const DeletedMachine = Schema.Struct({
   summary: Schema.String,
@@ -26,18 +26,15 @@ function isMissed(world: World, machine: CloudInstanceRow): boolean {
   return agent !== undefined && agentLifecycle(agent) === "active";
 }
 
-/** Data comes first, and a copy on another node before a backup, which is older. A volume leaves this list when it is bound elsewhere. */
+/** Data comes first. */
 function chooseNextStep(world: World, node: string): DeletedMachine["next"] {
+  const recovery = recoveryRemedy(world, node);
   const lost = world.by(volumes, "kept", node);
+  if (recovery !== undefined && (lost.some(({ row }) => row.replica?.copy) || hasPeerInPool(world, node)))
+    return { when: "to bring its data back on other nodes", command: recovery.command };
   const mirrored = lost.find(({ row }) => row.drbd !== undefined);
   if (mirrored !== undefined)
     return { when: "to see the other copies of its volume", command: `aether volume show ${mirrored.id}` };
-  const replicated = lost.find(({ row }) => row.replica?.copy);
-  if (replicated !== undefined)
-    return { when: "to go on with the replica of its volume", command: `aether volume promote ${replicated.id}` };
-  const backedUp = lost.find(({ id }) => catalogOf(world, id).backups.length > 0);
-  if (backedUp !== undefined && hasPeerInPool(world, node))
-    return { when: "to bring its volume back from the last backup", command: `aether volume restore ${backedUp.id}` };
   return { when: "to give the node a new machine", command: `aether node replace ${node}` };
 }
 

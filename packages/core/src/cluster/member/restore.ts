@@ -63,7 +63,7 @@ export function restoreNode(
   const { duty, reason = "" } = (wanted ?? {}) as { readonly duty?: unknown; readonly reason?: unknown };
   if (duty === "gone") return [];
   if (duty !== "on-duty" && duty !== "drained") return "the backup does not say whether it should be on duty";
-  if (now === undefined) return "there is no such node now: aether cluster scale --nodes N brings up new ones";
+  if (now === undefined) return "there is no such node now: aether cluster scale --members N brings up new ones";
   if (desiredDutyOf[now.duty] === "gone") return "it is shutting down, and does not come back";
   const isOnDuty = duty === "on-duty" || isOperationDrain(String(reason));
   if (desiredDutyOf[now.duty] === "drained")

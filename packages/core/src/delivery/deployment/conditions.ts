@@ -22,7 +22,8 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
         : post("Promote", `/v1/deployments/${id}/promote`, {});
       return {
         summary,
-        next: { when: `to go on (to go back: aether app cancel ${id})`, command },
+        next: { when: "to go on", command },
+        alternatives: [{ when: "to go back", command: `aether app cancel ${id}` }],
         needsPerson: true,
         action,
       };

@@ -1,5 +1,7 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { isUnsettled, showFence } from "./show.ts";
+import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
+import { statement } from "../../workloads/placement/fence-progress.ts";
 
 function commandToAction(node: string, command: string) {
   const path = `/v1/fences/${node}`;
@@ -20,11 +22,14 @@ const check: Condition["check"] = (_row, node, world) => {
   // While the levels are tried again, the status changes every few seconds.
   const status =
     fence.rounds > 0 && fence.hold === null && fence.state !== "cancelled" ? "no level has proven it off" : fence.status;
+  const own = { ...next, ...commandToAction(node, next.command) };
+  // A confirmation alone would leave the instances waiting for their data. A recovery includes it.
+  const recovery = next.command === statement(node).command ? recoveryRemedy(world, node) : undefined;
   return {
     summary: `the fence of ${node} waits for a person: ${status}${waiting}`,
-    next,
+    next: recovery ?? own,
+    alternatives: recovery === undefined ? [] : [own],
     needsPerson: true,
-    ...commandToAction(node, next.command),
   };
 };
 

@@ -22,3 +22,10 @@ export function parseCompactTime(text: string): number {
   const minutes = (days * 24 + numberAt(9, 11)) * 60 + numberAt(11, 13);
   return minutes * 60_000 + numberAt(13, 15) * 1_000 + numberAt(16, 19);
 }
+
+/** "2026-11-21 12:04 UTC". */
+export function minuteText(at: number): string {
+  const minutes = Math.floor(at / 60_000) % (24 * 60);
+  const clock = [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, "0")).join(":");
+  return `${dayText(at)} ${clock} UTC`;
+}

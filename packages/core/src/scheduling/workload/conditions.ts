@@ -16,6 +16,8 @@ import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import type { InstanceShown } from "../../workloads/workload/shapes.ts";
 import { showInstance, summariseWorkload } from "./show.ts";
+import type { Remedy } from "../../kernel/remedy.ts";
+import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 
 type Verdict = Finding | "unknown" | null;
 
@@ -83,7 +85,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
 /** Reports a job's failed run; or else an instance that fails now; or else one that flaps. An instance without a placement is not seen here. */
 function checkFailing(workload: WorkloadRow, name: string, world: World, now: number): Verdict {
   if (workload.wanted !== "running") return null;
-  if (workload.outcome === "failed") return { summary: `job ${name} has failed`, next: showHint(name), needsPerson: true };
+  if (workload.outcome === "failed") return { summary: `job ${name} has failed`, next: askWhy(world, name), needsPerson: true };
   if (!wantsInstances(workload)) return null;
 
   const isJob = workload.spec.type === "job";
@@ -93,7 +95,7 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
     const flapper = allPlacements.find((placement) => isFlapping(placement, now));
     if (flapper !== undefined) {
       const summary = `workload ${name} is degraded: ${showInstance(world, flapper).name} has restarted again`;
-      return { summary, next: showHint(name) };
+      return { summary, next: askWhy(world, name) };
     }
     // A job's run may still fail, so only its end resolves an alert.
     return isJob ? "unknown" : null;
@@ -107,7 +109,7 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   const instance = showInstance(world, culprit);
   return {
     summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
-    next: showHint(name),
+    next: askWhy(world, name),
     severity: isDown ? "critical" : "warning",
   };
 }
@@ -120,7 +122,7 @@ function checkPaused({ spec }: WorkloadRow, name: string, world: World): Verdict
   if (paused === undefined) return null;
   return {
     summary: `${name}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
-    next: { ...showHint(name), when: "to see which disk needs room" },
+    next: { when: "to see which disk needs room", command: showCommand(name) },
     needsPerson: true,
   };
 }
@@ -135,7 +137,7 @@ function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: n
   // Time alone makes a run overdue, without a change of any row. "unknown" has the check repeated.
   if (now < nextRunAt + overdueAfterMs) return "unknown";
   const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
-  return { summary: `job ${name} is overdue: its previous run is still going`, next: { ...showHint(name), when } };
+  return { summary: `job ${name} is overdue: its previous run is still going`, next: { when, command: showCommand(name) } };
 }
 
 function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number): Verdict {
@@ -149,7 +151,7 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
   return {
     summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
-    next: showHint(name),
+    next: askWhy(world, name),
     severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
   };
 }
@@ -214,4 +216,10 @@ function describeFailure({ row }: Placement, { state, exit }: InstanceShown): st
 /** The log's time may be ahead of the clock, so the distance counts in both directions. */
 const isWithin = (distanceMs: number, loggedAt: number, now: number): boolean => Math.abs(now - loggedAt) < distanceMs;
 
-const showHint = (name: string) => ({ when: "to see why", command: `aether workload show ${name}` });
+const showCommand = (name: string): string => `aether workload show ${name}`;
+
+/** People know a release's workload by the name of its service. */
+function askWhy(world: World, name: string): Remedy {
+  const service = world.get(workloads, name)?.row.spec.service;
+  return { when: "to see why", command: `aether why ${fullNameOfPart(world, service ?? name) ?? `workload/${name}`}` };
+}

@@ -71,6 +71,7 @@ import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 import { absentField, explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
 import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
+import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -253,7 +254,7 @@ function explainVolumeInUse(world: World, id: string): string | null {
   const writerNode = writerNodes.find((node) => !isResponding(world, node)) ?? writerNodes[0];
   if (writerNode !== undefined) {
     if (isResponding(world, writerNode)) return `its instance on ${writerNode} is stopping`;
-    return `nothing proves that ${writerNode} has stopped writing; first: aether fence start ${writerNode} --reason TEXT`;
+    return `nothing proves that ${writerNode} has stopped writing; ${fenceAdvice(world, writerNode)}`;
   }
   const volume = world.get(volumes, id);
   if (volume === undefined) return null;

@@ -1,7 +1,7 @@
 /** The one text of what is at stake, for plans, refusals, gates and dialogs. */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
-import { dayText } from "../../kernel/text/day-text.ts";
+import { minuteText } from "../../kernel/text/day-text.ts";
 import { unconfirmedVolumes, type ServingAtStake, type Stakes, type VolumeAtStake } from "./shapes.ts";
 
 /** A refusal lists so many volumes, and counts the rest. */
@@ -36,14 +36,8 @@ export function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBack
   const size = usedBytes === null ? bytesText(sizeBytes) : `${bytesText(usedBytes)} of ${bytesText(sizeBytes)}`;
   const place = node === null ? size : `${size} on ${node}`;
   const copies = copiesOn.length === 0 ? [] : [`a copy on ${copiesOn.join(" and ")}`];
-  const backup = lastBackupAt === null ? "no backup" : `last backup ${formatMinute(lastBackupAt)}`;
+  const backup = lastBackupAt === null ? "no backup" : `last backup ${minuteText(lastBackupAt)}`;
   return [place, ...copies, backup].join(", ");
-}
-
-function formatMinute(at: number): string {
-  const minutes = Math.floor(at / 60_000) % (24 * 60);
-  const clock = [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, "0")).join(":");
-  return `${dayText(at)} ${clock} UTC`;
 }
 
 export function formatServingAtStake({ name, stops, routes }: ServingAtStake): string {

@@ -19,12 +19,20 @@ export const volumeDegraded: Condition<VolumeRow> = {
       return {
         ...urgent,
         summary: `${summary}, and its primary ${row.node} is off`,
-        next: { when: "to go on without the newest writes", command: `aether volume choose ${id} ${peers[0]?.node}` },
+        next: {
+          when: "to go on without the newest writes",
+          command: `aether volume choose ${id} ${peers[0]?.node}`,
+          cost: { kind: "recent-writes", text: `the writes that only ${row.node} has` },
+        },
       };
     const odd = peers.find((copy) => needsResync(world, row, copy));
     if (odd === undefined) return { summary, next: { when: "to see why", command: `aether volume show ${id}` } };
     const next = { when: `if the data on ${row.node} is the right one`, command: `aether volume resync ${id} ${odd.node}` };
-    return { ...urgent, summary, next };
+    return {
+      ...urgent,
+      summary,
+      next: { ...next, cost: { kind: "recent-writes", text: `the writes that only ${odd.node} has` } },
+    };
   },
 };
 

@@ -26,6 +26,7 @@ import { hasLeft, isPresent, isPrimaryOff, reviewDrbd } from "./review.ts";
 import { copyOn, isCurrent, reportOf } from "./state.ts";
 import type { DrbdCopy } from "../volume/row.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
+import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 
 /** A copy other than the primary's, with its volume. */
 interface Peer {
@@ -136,11 +137,7 @@ export function chooseCopy(world: World, volume: Volume, node: string): Decision
   // A primary that responds will let go by itself. A silent one must be proven off by a fence, or have left the cluster.
   const primaryMayStillWrite = !isResponding(world, row.node) && !isPrimaryOff(world, row);
   if (primaryMayStillWrite)
-    return reject(
-      "conflict",
-      `nothing proves that ${row.node} has stopped writing to ${id}`,
-      `first: aether fence start ${row.node} --reason TEXT`,
-    );
+    return reject("conflict", `nothing proves that ${row.node} has stopped writing to ${id}`, fenceAdvice(world, row.node));
   const placement = userOfVolume(world, id);
   if (placement !== undefined)
     return reject(

@@ -14,6 +14,7 @@ import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { isCurrent, isLastCurrent, peersOf } from "../drbd/state.ts";
 import { isApplicationVolume, liveUsersOf, placementsOfUsers, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 
 export function placementsOf(world: World, id: string): readonly Placement[] {
   if (isApplicationVolume(world, id)) return placementsOfUsers(world, id);
@@ -99,11 +100,7 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
   const isOff = isProven(world, node, source) || findCandidate(world, node)?.incarnation !== source;
   // A machine whose disks are on two nodes starts on neither, so nothing has written to this one since the first was promoted.
   if ((isOff || isLeftBehind(world, volume)) && userOfVolume(world, id) === undefined) return null;
-  return reject(
-    "conflict",
-    `nothing proves that ${node} has stopped writing to ${id}`,
-    `first: aether fence start ${node} --reason TEXT`,
-  );
+  return reject("conflict", `nothing proves that ${node} has stopped writing to ${id}`, fenceAdvice(world, node));
 }
 
 /** The text about the replica that is appended to the reason why an instance waits for the volume's node. */

@@ -4,6 +4,7 @@ import { promotionRefusal } from "../failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
 import { volumes } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
+import { writesSince } from "../../cluster/member/recovery-remedy.ts";
 
 export const volumeWaits: Condition<VolumeRow> = {
   name: "volume-waits",
@@ -23,7 +24,11 @@ export const volumeWaits: Condition<VolumeRow> = {
       return null;
     return {
       summary: `volume ${id} waits for ${row.node}; its replica on ${row.replica.node} lacks the newest writes`,
-      next: { when: "to go on without them", command: `aether volume promote ${id}` },
+      next: {
+        when: "to go on without them",
+        command: `aether volume promote ${id}`,
+        ...(row.replica.copy && { cost: writesSince(row.replica.copy.asOf) }),
+      },
       needsPerson: true,
     };
   },

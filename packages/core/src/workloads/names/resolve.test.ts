@@ -92,8 +92,8 @@ describe("a hint", () => {
   const hint =
     "see: aether logs db. Or: aether app rollback db --confirm-volume x,db.0.data; aether node drain db; aether logs shop/db";
 
-  it("stays as it is while its ids are names", () => {
-    expect(withTypableHints(new NamesBench().world, hint)).toBe(hint);
+  it("names the application, also while only one has such a service", () => {
+    expect(withTypableHints(new NamesBench().world, "aether logs db")).toBe("aether logs shop/db");
   });
 
   it("gets full names once they are ambiguous", () => {

@@ -81,9 +81,12 @@ export function typableVolumeNames(world: World): (id: string) => string {
   };
 }
 
-/** The text with a name that can be typed in each command that it suggests. */
+/** The text with full names in each command that it suggests. Whoever gets an alert has typed nothing that says which application is meant. */
 export const withTypableHints = (world: World, text: string): string =>
-  replaceHintedNames(text, ({ word, kind }) => typableName(world, word, kind));
+  replaceHintedNames(
+    text,
+    ({ word, kind }) => resolveName(world, anyOperator, word, kind).find(({ id }) => id === word)?.fullName ?? word,
+  );
 
 const withEnding = ({ id, fullName }: NameMatch, ending: string): NameMatch => ({ id: id + ending, fullName: fullName + ending });
 

@@ -85,7 +85,14 @@ export const unwipedText = (instance: string, node: string): string => waitText(
 const waitText = (instance: string, node: string, { status, next }: Progress): string =>
   `${instance} may still run on ${node} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 
-const statement = (node: string) => ({
+/** How to prove that a node has stopped writing. Without a fence level a fence can only fail, so a person's word is asked for at once. */
+export function fenceAdvice(world: World, node: string): string {
+  if (effectiveFenceLevels(world, node).length > 0) return `first: aether fence start ${node} --reason TEXT`;
+  const { when, command } = statement(node);
+  return `${when}: ${command}`;
+}
+
+export const statement = (node: string) => ({
   when: "if you know that host to be off",
   command: `aether fence confirm ${node} --reason TEXT`,
 });

@@ -127,9 +127,13 @@ function* digestSteps({ things, kept }: ShownPlan): Generator<void, string, unde
     yield;
     sum.update(canonicalJson({ noun, id, kind, fields }));
   }
-  for (const one of kept) sum.update(canonicalJson({ ...one }));
+  for (const one of kept) sum.update(canonicalJson({ ...one, why: inReleasedSpelling(one.why) }));
   return sum.digest("hex");
 }
+
+/** During an upgrade, a member of one release may make the plan that a leader of another applies. Both must get the same digest. */
+const inReleasedSpelling = (why: string): string =>
+  why.replace(" scale --members N ", " scale --nodes N ").replace(/(?<=level 6; to end it: \w+) app cancel/, " deploy rollback");
 
 /** JSON has no undefined: a side that is not there is left out. */
 const shown = ({ field, from, to }: PlannedThing["fields"][number]) => ({

@@ -159,7 +159,7 @@ describe("healing", () => {
   it("deletes a spot instance only for a fence, and never with a volume", async () => {
     const vendor = aws(8);
     const world = await lostAgent({ ...vendor, machine: { ...vendor.machine, spot: true } }, "eu-central-1");
-    await expect(switchOf(world, "a1").set("off")).rejects.toThrow("to delete it: aether fence a1");
+    await expect(switchOf(world, "a1").set("off")).rejects.toThrow("to delete it: aether fence start a1");
     apply(world, volume);
     world.submitAs({ type: "RequestFence", id: "a1", because: "it hangs" });
     await lead(world, 2);

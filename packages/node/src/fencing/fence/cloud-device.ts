@@ -88,7 +88,7 @@ export class CloudFenceDevice implements FenceDevice {
     const [volume] = volumesOn(world, this.#node);
     const cannotStop = `machine ${id} cannot be stopped, only deleted`;
     if (volume !== undefined) throw new Error(`${cannotStop}, and it has the only copy of volume ${volume}`);
-    if (cause === null) throw new Error(`${cannotStop}; to delete it: aether fence ${this.#node} --because TEXT`);
+    if (cause === null) throw new Error(`${cannotStop}; to delete it: aether fence start ${this.#node} --reason TEXT`);
     this.#isDeleted = (await this.#call(compute.delete(id))) === "deleted";
   }
 

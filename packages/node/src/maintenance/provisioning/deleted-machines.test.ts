@@ -96,7 +96,7 @@ it("a deleted agent's replica comes first in the advice, and healing keeps its v
   fleet.vendor.destroy("a1");
   recordContact("a1", "lost");
   await pass(40);
-  expect(describeDeletedMachine(fleet.world, "a1")?.next.command).toBe("aether volume promote db.0.data");
+  expect(describeDeletedMachine(fleet.world, "a1")?.next.command).toBe("aether node recover a1");
   healAfter(10_000);
   await settle(fleet, fleet.executor(1), 20);
   expect(fleet.joinAgent("a1", 2)).toBe(true);

@@ -200,7 +200,7 @@ describe("a restore", () => {
     await m.pass(6_000);
     await report(m, job, { staged: true });
     expect([shown(m, job).waiting, m.world.get(volumes, id)?.row.node]).toEqual([
-      expect.stringContaining("aether fence start a1"),
+      expect.stringContaining("aether fence confirm a1"),
       "a1",
     ]);
     await m.order("ConfirmFence", "a1", { because: "unplugged" });

@@ -330,7 +330,7 @@ describe("the restore of an application", () => {
         .open("restore")
         .map(({ id }) => shown(site, id).waiting)
         .join(),
-    ).toContain(`aether fence start ${dead}`);
+    ).toContain(`aether fence confirm ${dead}`);
   });
 });
 

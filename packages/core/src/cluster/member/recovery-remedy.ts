@@ -1,0 +1,24 @@
+/** The first remedy for whatever waits for the data on a lost node. */
+import type { Cost, Remedy } from "../../kernel/remedy.ts";
+import { minuteText } from "../../kernel/text/day-text.ts";
+import type { World } from "../../kernel/world.ts";
+import { catalogOf } from "../../storage/backup/state.ts";
+import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
+import { volumes, type Volume } from "../../storage/volume/state.ts";
+
+/** Undefined unless a volume of the node has a copy or a backup. The command gives up no volume, also if others have neither. */
+export function recoveryRemedy(world: World, node: string): Remedy | undefined {
+  const held = world.by(volumes, "kept", node);
+  const unmirrored = held.filter(({ row }) => !peersOf(row).some((copy) => isCurrent(world, copy)));
+  const copyTimes = unmirrored.flatMap((volume) => newestCopyAt(world, volume) ?? []);
+  const remedy = { when: "if its host is dead, to bring its data back on other nodes", command: `aether node recover ${node}` };
+  if (copyTimes.length > 0) return { ...remedy, cost: writesSince(Math.min(...copyTimes)) };
+  return unmirrored.length < held.length ? remedy : undefined;
+}
+
+export const writesSince = (at: number): Cost => ({ kind: "recent-writes", text: `the writes since ${minuteText(at)}` });
+
+function newestCopyAt(world: World, { id, row }: Volume): number | undefined {
+  const times = [row.replica?.copy?.asOf, catalogOf(world, id).backups.at(-1)?.at].filter((at) => at !== undefined);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
