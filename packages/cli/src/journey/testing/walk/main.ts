@@ -82,9 +82,10 @@ async function main(): Promise<number> {
   const walk = new Walk(progress, () => (flags.hosts ? openHostsSite(command) : openLocalSite(command)), print);
   const possible = listPossiblePairs();
   // npm passes Ctrl-C on, so it comes twice. The second one must not end this process before its clusters.
-  process.on("SIGINT", () => undefined);
+  const endings = ["SIGINT", "SIGTERM"];
+  for (const signal of endings) process.on(signal, () => undefined);
   try {
-    await Promise.race([run(flags, walk, progress, possible), once(process, "SIGINT")]);
+    await Promise.race([run(flags, walk, progress, possible), ...endings.map((signal) => once(process, signal))]);
   } finally {
     await walk.close();
   }
