@@ -22,9 +22,8 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import * as commands from "./commands.ts";
 import { ServiceSlotsStopped } from "./events.ts";
 import { computeSides, countUnstopped } from "./sides.ts";
-import { visibleService, type Service } from "./state.ts";
-import { belowMinimum, deploymentRefusal, restartWarnings } from "./stop-rules.ts";
-import { beginOrder } from "./stops.ts";
+import { visibleService, type Service, endsUpStopped } from "./state.ts";
+import { belowMinimum, deploymentRefusal, restartWarnings, planStart } from "./stop-rules.ts";
 
 interface Target {
   readonly workload: Workload;
@@ -65,7 +64,8 @@ function startInstance(world: World, target: Target, isEmptied: boolean, context
   const refusal = specRefusal(world, context.actor, workload.row.spec) ?? (service && deploymentRefusal(world, service, "alone"));
   if (refusal != null) return refusal;
   const isWhole = isWhollyStopped(target);
-  const stopped = isWhole ? instances.map(({ slot }) => slot) : stoppedSlotsOf(target);
+  const isStartQueued = service !== undefined && !endsUpStopped(service.row);
+  const stopped = isWhole && !isStartQueued ? instances.map(({ slot }) => slot) : stoppedSlotsOf(target);
   if (stopped.length > stoppedSlotsMax) return tooManyStops(target);
   // The jobs are in the same entry, and an instance gets no placement while one is open. So it never starts on its old data in between.
   const emptying = isEmptied ? requestEmptying(world, workload, instance.slot, context) : undefined;
@@ -78,9 +78,10 @@ function startInstance(world: World, target: Target, isEmptied: boolean, context
       stopped.filter((slot) => slot !== instance.slot),
     ),
   ];
-  if (isWhole) events.push(...(service ? beginOrder(world, service, "start") : [WorkloadStarted.of(workload.id, {})]));
+  const start = isWhole && service !== undefined ? planStart(world, service) : undefined;
+  if (isWhole) events.push(...(start?.events ?? [WorkloadStarted.of(workload.id, {})]));
   if (instance.finished !== undefined) events.push(PlacementRetired.of(instance.finished.id, {}));
-  return { events, answer: { warnings: [], ...(emptying && { jobs: emptying.jobs }) } };
+  return { events, answer: { warnings: start?.warnings ?? [], ...(emptying && { jobs: emptying.jobs }) } };
 }
 
 /**

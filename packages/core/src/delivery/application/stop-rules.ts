@@ -67,13 +67,25 @@ function orderService(world: World, actor: Identity, service: Service, kind: Ord
   const refusal = orderRefusal(world, actor, service, kind);
   if (refusal !== null) return refusal;
   const hasWork = kind === "restart" || (row.isStopped === true) !== (kind === "stop");
-  const isStart = hasWork && kind === "start";
-  const awaitsDeployment = isStart && findDeploymentBeforeStart(world, service) !== undefined;
-  const events = hasWork && !awaitsDeployment ? beginOrder(world, service, kind) : queueOrder(service, kind);
-  const warnings = [...listWarnings(world, service, kind, [service])];
-  if (isStart && !awaitsDeployment && findQueuedDeployment(world, id) !== undefined)
-    warnings.push(`${name} starts with its earlier release, which runs on during the jobs of its queued deployment`);
+  const warnings = listWarnings(world, service, kind, [service]);
+  if (hasWork && kind === "start") {
+    const start = planStart(world, service);
+    return { events: [...start.events, ...startSlots(service, kind)], answer: { warnings: [...warnings, ...start.warnings] } };
+  }
+  const events = hasWork ? beginOrder(world, service, kind) : queueOrder(service, kind);
   return { events: [...events, ...startSlots(service, kind)], answer: { warnings } };
+}
+
+/** The start of a stopped service waits for its queued deployment, so that the earlier release does not meet a migration. */
+export function planStart(world: World, service: Service): { events: readonly DomainEvent[]; warnings: readonly string[] } {
+  if (findDeploymentBeforeStart(world, service) !== undefined) return { events: queueOrder(service, "start"), warnings: [] };
+  const events = beginOrder(world, service, "start");
+  if (findQueuedDeployment(world, service.id) === undefined) return { events, warnings: [] };
+  const name = fullNameOf(world, service.id);
+  return {
+    events,
+    warnings: [`${name} starts with its earlier release, which runs on during the jobs of its queued deployment`],
+  };
 }
 
 /** A start includes the instances that were stopped one by one. */

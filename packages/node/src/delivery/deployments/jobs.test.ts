@@ -74,6 +74,16 @@ describe("a release with a migration, deployed while the application is stopped"
     expect(site.running()).toBe("db ×1, web-r2 ×4");
   });
 
+  it("comes first also when one instance is started", async () => {
+    const site = await stopAndDeploy();
+    await site.order("StartService", "db");
+    await site.order("StartWorkloadInstance", "web.0");
+    await site.order("StartWorkloadInstance", "web.2");
+    expect(site.running()).toBe("db ×1, migrate ×1");
+    await finish(site, "succeeded");
+    expect(site.running()).toBe("db ×1, web-r2 ×2");
+  });
+
   it("gives a warning if the service starts while the job's database stays stopped", async () => {
     const site = await stopAndDeploy();
     expect(site.try({ type: "StartService", id: "web" })).toMatchObject({
