@@ -44,7 +44,7 @@ afterEach(async () => {
 });
 
 /** The members x and y, which ask each other without a network. */
-function member(name: "x" | "y", replies: readonly Reply[]): TelemetryService {
+function member(name: "x" | "y", replies: readonly Reply[], joinedAt = 0): TelemetryService {
   const ask = async (_method: string, address: string, path: string): Promise<PeerReply> => {
     const other = running.get(address)?.service;
     if (other === undefined) return { ok: false, why: "down" };
@@ -56,7 +56,7 @@ function member(name: "x" | "y", replies: readonly Reply[]): TelemetryService {
   const dataDir = mkdtempSync(join(tmpdir(), "aether-telemetry-"));
   const service = new TelemetryService({
     dataDir,
-    store: { world },
+    store: { world, entries: async () => ({ entries: [{ at: joinedAt }] }) as never },
     names: () => replies.map((reply) => reply.name),
     newest: (names) => Promise.resolve(replies.filter((reply) => names.includes(reply.name))),
     ask: () => Promise.resolve([]),
@@ -93,6 +93,15 @@ describe("a member's telemetry", () => {
     };
     const measures = { ...known, temperature: null, memoryPressure: null, steal: null, swap: null };
     expect(x.feed.latest).toEqual({ at: t0, complete: true, samples: new Map([["a1", { name: "a1", ageMs: 2_000, measures }]]) });
+  });
+
+  it("shows nothing of the host that had the node's name before", async () => {
+    const x = member("x", [{ name: "a1", ageMs: 0, body: telemetryOf(9) }], t0 + 10_000);
+    for (const at of [t0, t0 + 10_000]) {
+      await x.series("a1", {});
+      await x.feed.round(at);
+    }
+    await expect.poll(() => x.series("a1", { from: t0 })).toMatchObject({ cpu: [null, 9, null] });
   });
 
   it("fills the time in which it was down from another member", async () => {

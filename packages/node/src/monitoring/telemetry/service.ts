@@ -22,6 +22,7 @@ import type { Log } from "../../base/process/log.ts";
 import { growthLeft } from "../../base/process/spare-disk.ts";
 import { trafficReader } from "../../delivery/routing/read-traffic.ts";
 import { handle, handleRaw, provide, type Handler } from "../../cluster/server/handler.ts";
+import { readEntryTime } from "../history/times.ts";
 import { Collector, type CollectorPorts } from "./collector.ts";
 import { History } from "./history.ts";
 import { TrafficHistory } from "./traffic-history.ts";
@@ -29,7 +30,7 @@ import { usageSeriesHandlers, type UsageParts } from "./usage-handlers.ts";
 
 export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest">, Pick<UsageParts, "ask"> {
   readonly dataDir: string;
-  readonly store: Pick<EventStore, "world">;
+  readonly store: Pick<EventStore, "world" | "entries">;
   /** It is closed with the service. */
   readonly http: PeerHttp;
   /** Where the other members are dialled. */
@@ -80,12 +81,23 @@ export class TelemetryService {
     this.#schedule();
   }
 
-  /** Gaps in this member's history are filled from the other members. */
+  /** The history is kept by name, so the steps before the present host joined are left empty. */
   async series(name: string, query: SeriesQuery): Promise<Series | Rejection> {
+    const { store } = this.#parts;
+    const agent = store.world.get(agents, name)?.row;
+    if (agent === undefined)
+      return reject("not_found", `there is no agent ${name}, and only agents measure`, "aether node list --role agent");
+    const series = await this.#readSeries(name, query);
+    if ("rejected" in series) return series;
+    // The log may no longer have the entry of the join. The row has its time until the node's duty changes.
+    const timeInRow = agent.since.index === agent.incarnation ? agent.since.at : 0;
+    return emptyBefore(series, (await readEntryTime(store, agent.incarnation)) ?? timeInRow);
+  }
+
+  /** Gaps in this member's history are filled from the other members. */
+  async #readSeries(name: string, query: SeriesQuery): Promise<Series | Rejection> {
     const now = this.#parts.clock();
     const { to = now, lastMs = 3_600_000, from = Math.max(0, to - lastMs) } = query;
-    if (this.#parts.store.world.get(agents, name) === undefined)
-      return reject("not_found", `there is no agent ${name}, and only agents measure`, "aether node list --role agent");
     if (from > to) return reject("invalid", "`from` is after `to`", "both are Unix milliseconds");
     if (this.#reads >= readsMax) return reject("too_many", `${readsMax} series are being read at this member`, "try again");
     this.#reads++;
@@ -163,6 +175,14 @@ export class TelemetryService {
     if (message !== this.#fault) this.#parts.log.warn("telemetry-not-kept", { why: message });
     this.#fault = message;
   }
+}
+
+function emptyBefore(series: Series, start: number): Series {
+  const isEarlier = (step: number): boolean => (series.times[step] ?? 0) + series.stepMs <= start;
+  const columns = keptMeasureNames.map(
+    (name) => [name, series[name].map((value, step) => (isEarlier(step) ? null : value))] as const,
+  );
+  return { ...series, ...Object.fromEntries(columns) };
 }
 
 /** Fills the gaps of `own` with another member's values. */
