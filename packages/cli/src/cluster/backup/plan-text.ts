@@ -105,12 +105,14 @@ function formatRevertedSecret({ name, removed, usedBy, heldBy }: RevertedSecret)
  * A restore starts no service or instance that a person has stopped since the backup. The members list that difference all the same, because
  * the fields are part of a digest that different releases compare.
  */
-export function withStopsKept(plan: ShownPlan): ShownPlan {
+export function withStopsKept<Plan extends ShownPlan>(plan: Plan): Plan {
   const things = plan.things.map((thing) =>
-    thing.noun === ("app-service" satisfies NounName) ? { ...thing, fields: thing.fields.flatMap(keepStop) } : thing,
+    nounsWithStops.has(thing.noun) ? { ...thing, fields: thing.fields.flatMap(keepStop) } : thing,
   );
   return { ...plan, things };
 }
+
+const nounsWithStops = new Set<string>(["app-service", "workload"] satisfies NounName[]);
 
 function keepStop(change: ShownField): readonly ShownField[] {
   const { field, from, to = [] } = change;

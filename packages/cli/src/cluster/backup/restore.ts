@@ -116,10 +116,10 @@ async function finish(call: Invocation, shell: Shell, { api }: Connection, { pla
     shell.out(`${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }), ...(down.length > 0 && { down }) })}\n`);
 }
 
-function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
+export async function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
   const limit = call.output === "json" ? thingsMax : thingsShown;
   const body = { ...source, only: call.texts("only"), limit };
-  return clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs });
+  return withStopsKept(await clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs }));
 }
 
 /** The plan's digest goes along, so that only what a person has approved is done. With --yes nobody has read it. */
@@ -169,4 +169,4 @@ function doneText(plan: RestorePlan, done: RestoreAnswer, notBack: readonly Loos
   );
 }
 
-const formatPlan = (plan: RestorePlan, { paint }: Shell): string => formatHeading(plan) + renderPlan(withStopsKept(plan), paint);
+const formatPlan = (plan: RestorePlan, { paint }: Shell): string => formatHeading(plan) + renderPlan(plan, paint);

@@ -1,10 +1,14 @@
 import { expect, it } from "vitest";
 import { EntranceOpened } from "../../delivery/ingress/events.ts";
 import { FencingSet } from "../../fencing/levels/events.ts";
+import { defaultProfile } from "../../kernel/labels.ts";
+import { planFleet } from "../../metal/fleet-file/plan.ts";
+import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { HostKeyTrusted } from "../../metal/host-key/events.ts";
 import { aHostKey } from "../../metal/host-key/testing/samples.ts";
 import { registry } from "../../registry.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { AgentLabelled } from "../agent/events.ts";
 import { chooseForNewCluster } from "./node-things.ts";
 import { planRestore, type Chosen } from "./plan.ts";
 import type { WantedThing } from "./thing-files.ts";
@@ -44,6 +48,22 @@ it("a node that is newer than the backup keeps its entrance", () => {
   const bench = clusterWith({ n1: "1", n2: "2", box: "3" });
   expect(listChanges(bench, backup)).toEqual([]);
   expect(listChanges(bench, backup, (noun) => noun === "entrance")).toEqual([]);
+});
+
+it("a node that is newer than the backup keeps its pool and its class", () => {
+  const backup = backUp(clusterWith({ n1: "1" }));
+  const bench = clusterWith({ n1: "1", box: "3" });
+  const objects = fleetIn("[classes.gateway]\nruns_workloads = false\n[pools.edge]\n[pools.spare]");
+  bench.try({
+    type: "ApplyFleet",
+    id: "fleet",
+    objects,
+    prune: false,
+    revision: planFleet(bench.world, objects, false).revision,
+  });
+  bench.world.apply([AgentLabelled.of("box", { profile: { ...defaultProfile, class: "gateway", pool: "edge" } })]);
+  expect(listChanges(bench, backup)).toEqual(["removed pool spare"]);
+  expect(listChanges(bench, backup, (_noun, id) => id === "edge")).toEqual(["removed pool edge"]);
 });
 
 it("nothing is created for a node that is gone", () => {

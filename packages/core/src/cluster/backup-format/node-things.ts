@@ -3,10 +3,13 @@
  * neither removes nor replaces hosts. So the thing is restored only if the node is the same host in the backup and after the restore.
  */
 import { isRecord } from "../../kernel/json.ts";
+import { defaultProfile } from "../../kernel/labels.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
+import { diskPolicies, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
+import { pools } from "../../workloads/pool/state.ts";
 import { isBoundAgent } from "../agent/restore.ts";
-import { agentLifecycle, agents, isMemberName } from "../agent/state.ts";
+import { agentLifecycle, agents, isMemberName, type AgentRow } from "../agent/state.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 /** What a backup has of a node's agent. `isChosen` is false if `--only` leaves the agent out. */
@@ -28,8 +31,26 @@ export function explainKeptNode(world: World, node: string, backedUp: BackedUpAg
     return comesBack ? null : departed;
   }
   if (agentLifecycle(agent) !== "active" || agent.duty === "shutting-down") return departed;
-  const isSameHost = isRecord(backedUp?.wanted) && backedUp.wanted["key"] === agent.key;
-  return isSameHost ? null : `the host of ${node} has joined since the backup: aether node show ${node}`;
+  return isSameHost(agent, backedUp) ? null : `the host of ${node} has joined since the backup: aether node show ${node}`;
+}
+
+const isSameHost = ({ key }: AgentRow, backedUp: BackedUpAgent | undefined): boolean =>
+  isRecord(backedUp?.wanted) && backedUp.wanted["key"] === key;
+
+/** What a node that is newer than the backup relies on, as NOUN/ID: its pool, its class, and what the class names. A restore removes none. */
+export function listNeedsOfNewerNode(world: World, agent: AgentRow, backedUp: BackedUpAgent | undefined): readonly string[] {
+  if (isSameHost(agent, backedUp)) return [];
+  const nodeClass = world.get(nodeClasses, agent.profile.class)?.row;
+  const installation = world.get(installProfiles, nodeClass?.profile ?? "")?.row;
+  const needs = [
+    // The default pool exists without a row.
+    [pools, agent.profile.pool === defaultProfile.pool ? undefined : agent.profile.pool],
+    [nodeClasses, agent.profile.class],
+    [installProfiles, nodeClass?.profile],
+    [diskPolicies, installation?.diskPolicy],
+    [networks, installation?.network],
+  ] as const;
+  return needs.flatMap(([{ name }, id]) => (id === undefined ? [] : `${name}/${id}`));
 }
 
 /**

@@ -9,7 +9,7 @@ import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
-import { explainKeptNode, type BackedUpAgent } from "./node-things.ts";
+import { explainKeptNode, type BackedUpAgent, listNeedsOfNewerNode } from "./node-things.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 export interface FieldChange {
@@ -52,6 +52,8 @@ export type Chosen = (noun: string, id: string) => boolean;
 interface WholeRestore {
   readonly chosen: Chosen;
   readonly backedUpAgents: ReadonlyMap<string, BackedUpAgent>;
+  /** For NOUN/ID, a node that the restore keeps and that relies on this thing. */
+  readonly neededBy: ReadonlyMap<string, string>;
 }
 
 /** Nouns in the registry's order, things by id. Nouns without a codec are not looked at. */
@@ -87,6 +89,12 @@ export function* planSteps(
     const ofNoun = goals.get(noun) ?? new Map<string, unknown>();
     goals.set(noun, ofNoun.set(id, goal));
   }
+  const neededBy = new Map<string, string>();
+  for (const { id, row } of world.by(agents, "standing", "active").toSorted((a, b) => byText(a.id, b.id))) {
+    if (++examined % stepThings === 0 || due()) yield;
+    if (chosen(agents.name, id))
+      for (const need of listNeedsOfNewerNode(world, row, backedUpAgents.get(id))) neededBy.set(need, id);
+  }
   const things: PlannedThing[] = [];
   const kept: KeptThing[] = [];
   let unchanged = 0;
@@ -100,7 +108,7 @@ export function* planSteps(
     }
     for (const id of yield* sortSteps([...ids], byText)) {
       if (++examined % stepThings === 0 || due()) yield;
-      const planned = planThing(world, name, backup, id, ofNoun.get(id), { chosen, backedUpAgents });
+      const planned = planThing(world, name, backup, id, ofNoun.get(id), { chosen, backedUpAgents, neededBy });
       if (planned === null) unchanged++;
       else if ("why" in planned) kept.push(planned);
       else things.push(planned);
@@ -116,7 +124,7 @@ function planThing(
   backup: BackupCodec,
   id: string,
   wanted: unknown,
-  { chosen, backedUpAgents }: WholeRestore,
+  { chosen, backedUpAgents, neededBy }: WholeRestore,
 ): PlannedThing | KeptThing | null {
   const stored = world.get(byName(noun), id);
   const current = stored === undefined ? undefined : backup.wanted(stored.row);
@@ -125,6 +133,8 @@ function planThing(
   const events = backup.restore(id, stored?.row, wanted, world);
   if (typeof events === "string") return { noun, id, why: events };
   if (events.length === 0) return null;
+  const user = wanted === undefined ? neededBy.get(`${noun}/${id}`) : undefined;
+  if (user !== undefined) return { noun, id, why: `${user} has joined since the backup, and uses it: aether node show ${user}` };
   const node = backup.nodeOf?.(id, wanted);
   const ofNode = node === undefined ? null : explainKeptNode(world, node, backedUpAgents.get(node), wanted);
   const why = ofNode ?? backup.explainKept?.(world, id, chosen) ?? null;

@@ -1,6 +1,8 @@
 /** A commit waits for a person if it puts data or a service at stake. */
 import { describe, expect, it } from "vitest";
+import { planRestore, chosenBy } from "../../cluster/backup-format/plan.ts";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { registry } from "../../registry.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
 import { consentTo, type Consent } from "../../storage/consent/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -149,6 +151,16 @@ describe("a source of 0.6.0", () => {
     const { bench, commit, shown } = upgraded(web);
     bench.must(SetGitSource.of("fleet", { spec: { ...shown().spec, intervalMs: 5_000 } }));
     expect(commit("prune", {})).toBe("GitCommitApplied");
+  });
+
+  it("keeps that in a restore, and in the next one", () => {
+    const { bench, shown } = upgraded(web);
+    for (const commit of ["a".repeat(40), "b".repeat(40)]) {
+      const backup = [{ noun: "git-source", id: "fleet", wanted: { spec: plainSpec, commit } }];
+      const { things } = planRestore(registry, bench.world, backup, chosenBy(registry, ["git-source"]));
+      bench.apply(things[0]!.events);
+      expect(shown().spec.pruneServing).toBe(true);
+    }
   });
 
   it("waits once the setting is unset", () => {

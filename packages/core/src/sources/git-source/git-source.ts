@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { dueIds, type Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { levelFor } from "../../kernel/features.ts";
@@ -9,6 +10,7 @@ import { EndGitSuspension } from "./commands.ts";
 import { gitSourceConditions } from "./conditions.ts";
 import { gitSourceRules } from "./decide.ts";
 import { CommitId, gitSourceEvents, GitSourceRemoved, GitSourceRestored } from "./events.ts";
+import { withPresentPruning } from "./prune-serving.ts";
 import { gitSourceRoutes } from "./routes.ts";
 import { SourceSpec } from "./spec.ts";
 import { evolveGitSource, freshSource, gitSources, type GitSourceRow } from "./state.ts";
@@ -34,8 +36,13 @@ const backup: BackupCodec<GitSourceRow> = {
     if (spec.pruneServing === true) return levelFor("pruneServing");
     return spec.appName === undefined ? 0 : levelFor("applicationCopies");
   },
-  restore: (id, _now, wanted) =>
-    wanted === undefined ? [GitSourceRemoved.of(id, {})] : decoded(Wanted, wanted, (each) => [GitSourceRestored.of(id, each)]),
+  restore(id, now, wanted, world) {
+    if (wanted === undefined) return [GitSourceRemoved.of(id, {})];
+    return decoded(Wanted, wanted, ({ spec: backedUp, commit }) => {
+      const spec = now && world ? withPresentPruning(world, now, backedUp) : backedUp;
+      return now?.base === commit && isSameJson(now.spec, spec) ? [] : [GitSourceRestored.of(id, { spec, commit })];
+    });
+  },
 };
 
 const controller: Controller = {

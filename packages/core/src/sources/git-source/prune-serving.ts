@@ -12,3 +12,7 @@ export function resolveSpec(world: World, { spec, revision }: GitSourceRow): Sou
 
 export const prunesServing = (world: World, row: GitSourceRow): boolean =>
   !supports(world, "dataProtection") || resolveSpec(world, row).pruneServing === true;
+
+/** The backups of a source of 0.6.0 lack `pruneServing`, so a restore does not take that away. */
+export const withPresentPruning = (world: World, present: GitSourceRow, restored: SourceSpec): SourceSpec =>
+  restored.prune && resolveSpec(world, present).pruneServing === true ? { ...restored, pruneServing: true } : restored;
