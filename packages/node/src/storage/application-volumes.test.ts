@@ -290,6 +290,23 @@ describe("a volume that is added to running singletons", () => {
     });
   });
 
+  it("grows only when the node of its replica has the room too", async () => {
+    const replicated = volume('replicate_every = "1m"') + singleton("web", mount);
+    const site = await deployed(replicated);
+    await site.pass(60_000);
+    const holder = site.box(site.world.get(volumes, id)!.row.replica!.node);
+    const { offer } = holder;
+    holder.offer = { ...offer, diskBytes: { total: 30 * GiB, outside: 0 } };
+    await site.deploy(replicated.replace("1GiB", "60GiB"));
+    expect(listChosenNodes(site)).toEqual([]);
+    expect(site.why("web")?.join()).toContain("lacks the room for the larger replica");
+    expect(site.running()).toBe("web ×1");
+    holder.offer = offer;
+    await site.pass(30_000);
+    await endLoads(site, null);
+    expect(site.volume().sizeBytes).toBe(60 * GiB);
+  });
+
   it("takes all successors to another node if the first cannot load the update", async () => {
     const site = await beginUpdate();
     const other = listChosenNodes(site).includes("a1") ? "a2" : "a1";

@@ -1,7 +1,7 @@
 /**
  * The auctions of one workload within a batch, which is all that one log entry decides. For each instance that needs a node:
  *
- * 1. The tenant's quota and the machine's network are checked. If either refuses, the auction fails before any node is considered.
+ * 1. The tenant's quota, the room for growing replicas and the machine's network are checked. If one refuses, the auction fails before any node is considered.
  * 2. The field is chosen: the only node that can take the instance; or else the node where it has room already, if that one bids; or else
  *    all asked nodes. A *field* is the set of asked nodes that could run the workload if they had room.
  * 3. Each node of the field is barred, lacks room, or bids. The best bid wins: first by the fewest siblings in its spread domain, then by
@@ -43,6 +43,7 @@ import { charged, reservationIn } from "../../workloads/capacity/ledger.ts";
 import { findKeptNode, fitsInto, isLackOfRoom, lowestScore, withKeptDisk } from "./own-room.ts";
 import { ownRoomOf, type PendingInstance } from "../plan/pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
+import { findReplicaShortage } from "./replica-growth.ts";
 import { Spread } from "./spread.ts";
 import { findSuccessor } from "../plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
@@ -189,6 +190,9 @@ export class WorkloadAuction {
     // or the node is overcommitted. The update makes neither worse.
     const keptNode = findKeptNode(this.#batch.world, this.#spec, pending, [nodeDemand, tenantDemand]);
     if (overQuota !== null && keptNode === undefined) return failureWithoutBidders(overQuota);
+    // An instance that is down starts all the same.
+    const shortage = pending.seeks === "successor" ? findReplicaShortage(this.#batch, this.#claimantOf(pending)) : null;
+    if (shortage !== null) return failureWithoutBidders(shortage);
     const nic = this.#offerNic(pending);
     if (nic !== undefined && "reason" in nic) return failureWithoutBidders(nic);
 

@@ -29,7 +29,6 @@ import { spanText } from "../../kernel/text/span-text.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { unbound, viewersOf, volumes, type Volume } from "./state.ts";
-import { roomFor } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
 import { diskSetOf, replicaNodeOf } from "../failover/disk-set.ts";
@@ -39,7 +38,7 @@ import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { estimateLossMs, isResponding, promotionRefusal, userOfVolume, usersOfVolume } from "../failover/volume-failover.ts";
 import { findRival } from "../failover/volume-rival.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
-import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
+import { promotionOrder, replicationOf, reviewReplica, specOfVolume, replicaRoom } from "./replicas.ts";
 import { allCopyHolders } from "../../migration/volume/state.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
@@ -218,7 +217,7 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   const nodeOfSet = replicaNodeOf(disks);
   const room = disks
     .filter(({ row }) => row.replica === null)
-    .reduce((sum, disk) => plus(sum, replicaRoom(world, disk)), noReservation);
+    .reduce((sum, disk) => plus(sum, replicaRoom(disk, findNextSize(world, disk))), noReservation);
   const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   let withoutBackups = "";
@@ -256,13 +255,6 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
     return recordFault(volume, `${nodeOfSet} has the replicas of the machine's other disks, and cannot take this one${fullPool}`);
   if (best === undefined) return recordFault(volume, `no other node that can run the workload has room for a replica${fullPool}`);
   return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
-}
-
-/** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
-function replicaRoom(world: World, volume: Volume) {
-  const sizeBytes = findNextSize(world, volume);
-  const room = plus(noReservation, roomFor(volume.row, sizeBytes));
-  return volume.row.driver === "lvm" ? plus(room, { diskBytes: sizeBytes }) : room;
 }
 
 /** The volume's size after the update that is under way, if that enlarges it. */

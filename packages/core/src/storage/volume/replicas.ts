@@ -4,7 +4,8 @@ import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { entryFor, slotOf } from "../../workloads/spec/storage.ts";
+import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
+import { entryFor, slotOf, roomFor } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/placement/eligibility.ts";
@@ -34,6 +35,12 @@ export const entryOfVolume = (world: World, id: string) =>
   entryFor(workloadOfVolume(world, id), specOfVolume(world, id)?.template.volumes ?? [], id);
 
 export const replicationOf = (world: World, id: string): Replication | undefined => entryOfVolume(world, id)?.replication;
+
+/** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
+export function replicaRoom({ row }: Volume, bytes: number): Reservation {
+  const room = plus(noReservation, roomFor(row, bytes));
+  return row.driver === "lvm" ? plus(room, { diskBytes: bytes }) : room;
+}
 
 export const promotionOrder = (world: World, { id }: Volume, lossMs: number): DomainEvent =>
   VolumePromotionOrdered.of(id, { lossMs, generation: currentGeneration(world)?.generation ?? 1 });

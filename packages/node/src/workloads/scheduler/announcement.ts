@@ -4,6 +4,7 @@
  *
  * A need is something that a node must confirm in its bid, such as that it can get a secret.
  */
+import { sumReplicaGrowth } from "@aether/core/internal/scheduling/auction/replica-growth";
 import { DecideAuctions, type Lot, type Selection } from "@aether/core/internal/workloads/auction/commands";
 import {
   bidTopic,
@@ -59,6 +60,8 @@ export class BatchAnnouncement {
     const selection = this.#select(pending.some(({ node }) => node === undefined) ? spec.constraints : null);
     const ofBackups = listBackupNeeds(spec, pending[0]?.group?.members);
     const needs = [...needsIn(this.#world, spec, id), ...ofBackups, ...this.#addPinned(pending, tries)];
+    for (const { slot } of pending.filter(({ seeks }) => seeks === "successor"))
+      for (const node of sumReplicaGrowth(this.#world, { workload: id, slot, spec }).keys()) this.nodes.add(node);
     const request = { pool: spec.constraints.pool, reservation: reservationIn(this.#world, spec.template), needs };
     this.#requests.set(JSON.stringify(request), request);
     for (const need of needs) this.#needs.add(need);
