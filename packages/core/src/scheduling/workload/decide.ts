@@ -14,6 +14,7 @@
  * Most commands that find their work done succeed without an event. The rules check first who asks, then who owns the workload, and then
  * what is asked. The first refusal is the answer.
  */
+import { refuseFeature } from "../../kernel/features.ts";
 import * as commands from "../../workloads/workload/commands.ts";
 import * as events from "../../workloads/workload/events.ts";
 import { supports } from "../../cluster/cluster/state.ts";
@@ -36,7 +37,7 @@ import { planWorkload } from "../plan/plan.ts";
 import { visibleWorkload, noWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { readerRefusal } from "../../storage/claim/volume-claims.ts";
 import { blockedRestartRefusal } from "../../workloads/workload/stopped-instances.ts";
-import { declareWorkload, belowLevel } from "../../workloads/workload/declare.ts";
+import { declareWorkload } from "../../workloads/workload/declare.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
@@ -59,7 +60,7 @@ export const workloadRules = [
 ];
 
 function declareForNextRestart(world: World, id: string, spec: WorkloadSpec, context: DecideContext): Decision {
-  if (!supports(world, "deferredChanges")) return belowLevel("a change that waits for the next restart needs feature level 7");
+  if (!supports(world, "deferredChanges")) return refuseFeature("deferredChanges", "a change that waits for the next restart");
   if (spec.template.kind !== "vm" || spec.type === "job")
     return reject("invalid", "only a machine that is no job can wait for its next restart", "leave --at-next-restart out");
   const decision = declareWorkload(world, id, spec, context);

@@ -1,5 +1,5 @@
 /** Whether a spec may be declared, and the events that declare it. Operators, deployments, clones and restores of machines all ask here. */
-import { describeUnsupported } from "../../kernel/features.ts";
+import { describeUnsupported, refuseFeature } from "../../kernel/features.ts";
 import { listNeededArtifacts } from "../artifact/needed.ts";
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
@@ -188,7 +188,7 @@ function artifactRefusal(world: World, actor: Identity, id: string, spec: Worklo
 function featureLevelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
   const message = describeUnsupported(featureLevelOf(world), listCheckedUses(spec));
   if (message !== undefined) return reject("feature_level", message, "see: aether cluster upgrade --help");
-  if (!supports(world, "names") && hasNameSettings(spec.template)) return belowLevel("uses and dns need feature level 4");
+  if (!supports(world, "names") && hasNameSettings(spec.template)) return refuseFeature("names", "uses or dns");
   return null;
 }
 
@@ -201,6 +201,3 @@ function networkKeyRefusal(world: World, spec: WorkloadSpec): Rejection | null {
   if (!hasVlan || !asksForInterface(spec.template)) return null;
   return reject("conflict", `a machine in the VLAN of tenant ${spec.tenant} cannot have ${key}`, "leave that key out");
 }
-
-export const belowLevel = (requirement: string): Rejection =>
-  reject("feature_level", `${requirement}, and this cluster is below it`, "see: aether cluster upgrade --help");

@@ -1,6 +1,7 @@
 /** Refuses a spec that could never work with the volumes that exist. storage/claim/volume-claims.ts has the terms and the later checks. */
 import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { exactSizeText } from "../../kernel/text/parse-amount.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyNoDisks } from "../placement/disks.ts";
@@ -18,8 +19,7 @@ export type Entry = Template["volumes"][number];
 export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
   const attachmentConflict = attachmentRefusal(world, workload, spec);
   if (attachmentConflict !== null) return attachmentConflict;
-  if (hasVolumeSettings(spec.template) && !supports(world, "volumeSettings"))
-    return refuseVolumeSettings("these settings of volumes");
+  if (hasVolumeSettings(spec.template) && !supports(world, "volumeSettings")) return refuseFeature("volumeSettings");
   // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
   const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
   for (const name of names) {
@@ -95,7 +95,7 @@ function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection
   }
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
-  return supports(world, "volumeSettings") ? null : refuseVolumeSettings("volumes that grow");
+  return supports(world, "volumeSettings") ? null : refuseFeature("volumeSettings");
 }
 
 /** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */
@@ -122,6 +122,3 @@ export function storageMismatch({ id, row }: Volume, entry: Entry): string | nul
   const presentLocation = row.location === undefined ? "no location" : `the location ${row.location}`;
   return `${id} has ${presentLocation}, which cannot change in the file`;
 }
-
-const refuseVolumeSettings = (what: string): Rejection =>
-  reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
