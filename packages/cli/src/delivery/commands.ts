@@ -13,6 +13,7 @@ export const delivery: Domain = {
     { path: ["app"], summary: "Applications: their services, deployments and size" },
     { path: ["app", "deployment"], summary: "The record of each deployment" },
     { path: ["app", "backup"], summary: "Backups of all volumes of an application, taken together" },
+    { path: ["app", "snapshot"], summary: "Snapshots of all volumes of an application, of one moment" },
     { path: ["app", "access"], summary: "What of their nodes an application's containers may have" },
     { path: ["import"], summary: "Convert the files of other tools" },
     ...routeGroups,

@@ -205,6 +205,9 @@ export const clientRoutes = {
     create: "POST /v1/applications/{name}/backups",
     restore: "POST /v1/applications/{name}/restore",
     accept: "POST /v1/applications/{name}/restore/accept",
+    snapshots: "GET /v1/applications/{name}/snapshots",
+    snapshot: "POST /v1/applications/{name}/snapshots",
+    revert: "POST /v1/applications/{name}/revert",
     jobs: "GET /v1/volume-jobs/{id}/set",
   },
   power: {

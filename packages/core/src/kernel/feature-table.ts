@@ -229,5 +229,6 @@ export const featureTable = {
   reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
   databaseJournals: { level: 8, agents: true, title: "restores of a database with its journal files" },
   severalPaths: { level: 8, agents: true, title: "restores of several paths" },
+  applicationSnapshots: { level: 8, agents: true, title: "snapshots of applications" },
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
 } as const satisfies Record<string, FeatureDeclaration>;

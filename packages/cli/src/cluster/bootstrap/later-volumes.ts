@@ -21,8 +21,7 @@ import * as Schema from "effect/Schema";
 import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
-import { requestJob } from "../../storage/volume/backup-api.ts";
+import { requestJob, pollJob } from "../../storage/volume/backup-api.ts";
 
 const placeholderNode = "old-cluster";
 const listingMs = 60_000;
@@ -103,12 +102,7 @@ export function adviseOnHeldVolume(id: string, listed: Outcome | null): readonly
 /** Null if the job has failed, or no node can take it. */
 async function readRepository(api: Api, volume: string): Promise<Outcome | null> {
   const job = await requestJob(api, volume, { kind: "list", from: volume });
-  const listed = await orNull(
-    waitFor({ what: `job ${job} has ended`, withinMs: listingMs, everyMs: 500 }, async () => {
-      const shown = await clientOf(api).volumeBackups.job(job);
-      return shown.endedAt === null ? { waiting: shown.state } : { ready: shown };
-    }),
-  );
+  const listed = await orNull(pollJob(api, job, { what: `job ${job} has ended`, withinMs: listingMs, everyMs: 500 }));
   if (listed === null) await clientOf(api).volumeBackups.cancel(job, once({}));
   return listed?.state === "succeeded" ? listed.outcome : null;
 }

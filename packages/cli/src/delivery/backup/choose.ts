@@ -10,6 +10,8 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   const { call, name } = target;
   const named = call.text("backup")?.toLowerCase();
   const at = call.text("at");
+  if (named !== undefined && at !== undefined)
+    throw usage("--backup and --at do not go together", `see: ${["aether", ...call.command.path].join(" ")} --help`);
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
   const pickWhole = ({ backups }: SetsShown) => findWhole(backups, named, until);

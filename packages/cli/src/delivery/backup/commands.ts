@@ -1,4 +1,4 @@
-/** The backups of whole applications and services, as data. */
+/** The backups and snapshots of whole applications and services, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { detach, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
@@ -60,6 +60,35 @@ export const backupCommands: readonly CommandSpec[] = [
     load: () => import("./verify.ts"),
   },
   {
+    path: ["app", "snapshot", "create"],
+    summary: "Keep the present data of an application beside its volumes",
+    about:
+      "All volumes hold the same moment. It needs no repository, and is lost with a\nnode. To go back: aether app restore NAME --snapshot SNAPSHOT",
+    examples: [{ line: "aether app snapshot create shop --name before-upgrade", about: "" }],
+    args: [target],
+    flags: [text("name", "NAME", "default: the time"), ...following],
+    outputs: tableAndJson,
+    load: () => import("./snapshot-create.ts"),
+  },
+  {
+    path: ["app", "snapshot", "list"],
+    summary: "Show the snapshots of an application or a service",
+    examples: [{ line: "aether app snapshot list shop", about: "" }],
+    args: [target],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./snapshot-list.ts"),
+  },
+  {
+    path: ["app", "snapshot", "remove"],
+    summary: "Delete a snapshot from all volumes of an application",
+    examples: [{ line: "aether app snapshot remove shop before-upgrade", about: "" }],
+    args: [target, { name: "snapshot", about: "a name of `aether app snapshot list`" }],
+    flags: [yes, ...following],
+    outputs: tableAndJson,
+    load: () => import("./snapshot-remove.ts"),
+  },
+  {
     path: ["app", "restore"],
     summary: "Restore all volumes of an application or a service",
     about:
@@ -73,6 +102,7 @@ export const backupCommands: readonly CommandSpec[] = [
     args: [target],
     flags: [
       ...whichBackup,
+      text("snapshot", "NAME", "go back to this snapshot instead"),
       { name: "undo", kind: "switch", about: "go back to what the last restore has replaced" },
       { name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" },
       yes,

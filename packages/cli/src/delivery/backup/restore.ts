@@ -7,15 +7,18 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "../../storage/volume/secrets-text.ts";
+import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
 import { fateText } from "../../storage/volume/backup-text.ts";
 import { prepareWait } from "../../storage/volume/await-users.ts";
 import { chooseSet } from "./choose.ts";
 
 interface Choice {
-  readonly source: { readonly backup: string; readonly undo?: true };
+  readonly source: { readonly backup: string; readonly undo?: true } | { readonly snapshot: string };
   readonly what: string;
-  readonly volumes: readonly { readonly volume: string }[];
+  readonly volumes: readonly string[];
+  /** What becomes of the present data, for people. */
+  readonly plan: string;
 }
 
 /** `aether app restore NAME`. */
@@ -26,35 +29,51 @@ export async function restoreApplication(target: Target): Promise<void> {
   refuseMixedSources(target);
   const sets = await readSets(target);
   if (call.switched("accept-partial")) return acceptPartial(target, sets);
-  const { source, what, volumes } = call.switched("undo") ? chooseUndo(target, sets) : await chooseBackup(target, sets);
-  refuseBy(sets.obstacle);
+  const { source, what, volumes, plan } = await chooseSource(target, sets);
 
-  // Choosing the backup may have read the repository for the first time, so the volumes' last backups are asked for again.
-  shell.err(planText(await readSets(target)));
+  shell.err(plan);
   const question = `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
   await confirmByName(shell, question, name, call.switched("yes"));
-  const ids = volumes.map(({ volume }) => volume);
-  const awaitInstances = await prepareWait(target, ids);
-  const { answer } = await clientOf(api).applicationBackups.restore(application, once({ body: { ...scope, ...source } }));
+  const awaitInstances = await prepareWait(target, volumes);
+  const { applicationBackups } = clientOf(api);
+  const { answer } = await ("snapshot" in source
+    ? applicationBackups.revert(application, once({ body: { ...scope, ...source } }))
+    : applicationBackups.restore(application, once({ body: { ...scope, ...source } })));
   if (call.switched("detach"))
     return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
 
   const jobs = await followSet(target, "restore", answer.jobs);
   await requireRestored(target, jobs);
   printResult(call, shell, { id: answer.id, ...source, jobs }, `${name} is restored from ${what}: ${countText(jobs)}`);
-  shell.err(keptText(jobs, name));
+  shell.err(keptText(jobs, name, sets));
   shell.err(formatRestoredSecrets(jobs.map(({ outcome }) => outcome)));
   await awaitInstances();
 }
 
 function refuseMixedSources({ call }: Target): void {
   const switched = ["undo", "accept-partial"].filter((flag) => call.switched(flag));
-  const [first, second] = [...switched, ...["backup", "at"].filter((flag) => call.text(flag) !== undefined)];
+  const [first, second] = [...switched, ...["snapshot", "backup", "at"].filter((flag) => call.text(flag) !== undefined)];
   if (second !== undefined) throw usage(`--${first} and --${second} do not go together`, "see: aether app restore --help");
 }
 
 function refuseBy(obstacle: SetShown["obstacle"]): void {
   if (obstacle !== null) throw new Failure(exit.rejected, obstacle.message, obstacle.hint, "conflict");
+}
+
+async function chooseSource(target: Target, sets: SetsShown): Promise<Choice> {
+  const snapshot = target.call.text("snapshot");
+  if (snapshot !== undefined) return chooseSnapshot(target, snapshot);
+  const choice = target.call.switched("undo") ? chooseUndo(target, sets) : await chooseBackup(target, sets);
+  refuseBy(sets.obstacle);
+  return choice;
+}
+
+async function chooseSnapshot(target: Target, snapshot: string): Promise<Choice> {
+  const shown = await readSnapshots(target);
+  const { at, volumes, obstacle } = findSnapshot(target, shown, snapshot);
+  refuseBy(obstacle);
+  const plan = planText(shown.volumes) + formatLeftOutDisks(shown);
+  return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan };
 }
 
 /** The request names one backup, so that a later one cannot take the place of the one that was confirmed. */
@@ -63,30 +82,39 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
   refuseBy(found.obstacle);
   const holds = found.oneMoment ? "one moment" : "several moments";
   const origin = found.madeFor === undefined ? "" : `, made for the application ${printable(found.madeFor)}`;
+  // Choosing the backup may have read the repository for the first time, so the volumes' last backups are asked for again.
+  const known = await readSets(target);
   return {
     source: { backup: found.id },
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
-    volumes: found.volumes,
+    volumes: found.volumes.map(({ volume }) => volume),
+    plan: planText(known.volumes) + leftOutText(known, "the restore does not change"),
   };
 }
 
-function chooseUndo({ name }: Target, { undo, volumes }: SetsShown): Choice {
-  if (undo !== null)
-    return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, volumes };
-  throw new Failure(
-    exit.notFound,
-    `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
-    `for its backups: aether app backup list ${name}`,
-  );
+function chooseUndo({ name }: Target, { undo, volumes: planned, leftOut }: SetsShown): Choice {
+  if (undo === null)
+    throw new Failure(
+      exit.notFound,
+      `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
+      `for its backups: aether app backup list ${name}`,
+    );
+  const all = planned.map(({ volume }) => volume);
+  // A member of 0.7.0 names no volumes.
+  const { volumes = all } = undo;
+  const unchanged = [...all, ...leftOut].filter((volume) => !volumes.includes(volume));
+  const warning =
+    unchanged.length === 0 ? "" : `warning: the undo does not change ${unchanged.join(", ")}, of which no earlier data is kept\n`;
+  const plan = planText(planned.filter(({ volume }) => volumes.includes(volume))) + warning;
+  return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, volumes, plan };
 }
 
-function planText(sets: SetsShown): string {
-  const lines = sets.volumes.map(({ volume, restorePlan: plan }) => {
+function planText(volumes: SetsShown["volumes"]): string {
+  const lines = volumes.map(({ volume, restorePlan: plan }) => {
     if (plan === undefined) return "";
     return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
   });
-  const secrets = formatPlannedSecrets(sets.volumes.map(({ restorePlan }) => restorePlan));
-  return lines.join("") + secrets + leftOutText(sets, "the restore does not change");
+  return lines.join("") + formatPlannedSecrets(volumes.map(({ restorePlan }) => restorePlan));
 }
 
 async function requireRestored(target: Target, jobs: readonly JobShown[]): Promise<void> {
@@ -103,9 +131,10 @@ async function requireRestored(target: Target, jobs: readonly JobShown[]): Promi
   );
 }
 
-function keptText(jobs: readonly JobShown[], name: string): string {
+function keptText(jobs: readonly JobShown[], name: string, { unfilled = [] }: SetsShown): string {
   const undoable = jobs.filter(({ volume, outcome }) => outcome.kept?.volumes.includes(volume) === true);
-  if (undoable.length === jobs.length) return `to undo this within a day: aether app restore ${name} --undo\n`;
+  if (jobs.every((job) => undoable.includes(job) || unfilled.includes(job.volume)))
+    return `to undo this within a day: aether app restore ${name} --undo\n`;
   const warnings = jobs.map(({ volume, outcome: { kept } }) =>
     kept?.whyNot === undefined ? "" : `warning: the replaced data of ${volume} is not kept: ${printable(kept.whyNot)}\n`,
   );

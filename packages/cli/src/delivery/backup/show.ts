@@ -1,5 +1,4 @@
 import type { SetShown } from "@aether/core/internal/storage/backup/sets/shapes";
-import { usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
@@ -18,8 +17,6 @@ export const run = withTarget(printSet);
 
 export async function printSet(target: Target): Promise<void> {
   const { call, shell } = target;
-  if (call.text("backup") !== undefined && call.text("at") !== undefined)
-    throw usage("--backup and --at do not go together", "see: aether app backup show --help");
   const set = await chooseSet(target, await readSets(target));
   const table = renderTable(columns, set.volumes, false, shell.columns).trimEnd();
   printResult(call, shell, set, `backup ${set.id} of ${momentText(set.at)}\n${table}`);

@@ -1,15 +1,13 @@
 /** The application or service that a command of its backups names, and the following of the jobs on its volumes. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { followedFault } from "@aether/core/internal/storage/job/limits";
 import { clientOf } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
 import {
   followJob,
   listBackups,
@@ -17,6 +15,7 @@ import {
   requireSuccess,
   withBackups,
   type Session,
+  pollPatiently,
 } from "../../storage/volume/backup-api.ts";
 import { activityText } from "../../storage/volume/backup-text.ts";
 import { fullNameOfService, readServices, servicesNamed } from "../deploy/targets.ts";
@@ -66,28 +65,18 @@ export async function refreshUnfilled(target: Target, { unfilled = [] }: SetsSho
   return readSets(target);
 }
 
-/** Polls the jobs of a set until all have ended, also across a change of leader. `what` is "backup" or "restore". */
+/** Polls the jobs of a set until all have ended, also across a change of leader. `what` is "backup", "snapshot" or "restore". */
 export function followSet({ api, call, shell, name }: Target, what: string, [first = ""]: readonly string[]) {
   const progress = follow(shell);
-  const began = performance.now();
   const waiting = {
     what: `the ${what} of ${name} has ended`,
     withinMs: call.duration("timeout") ?? 86_400_000,
     hint: `it goes on without you; see: aether volume job list`,
     say: (text: string) => progress.say(text),
   };
-  let failures = 0;
-  return waitFor<readonly JobShown[]>(waiting, async () => {
-    await sleep(Math.min(1_000, (performance.now() - began) / 100));
-    try {
-      const { jobs } = await clientOf(api).applicationBackups.jobs(first);
-      failures = 0;
-      return jobs.every(({ endedAt }) => endedAt !== null) ? { ready: jobs } : { waiting: progressText(jobs) };
-    } catch (error) {
-      // A member that dies during a call looks like one that refuses the certificate. So only three such failures in a row count.
-      if (error instanceof Failure && (error.code === exit.notReady || ++failures < 3)) return { waiting: error.message };
-      throw error;
-    }
+  return pollPatiently<readonly JobShown[]>(waiting, async () => {
+    const { jobs } = await clientOf(api).applicationBackups.jobs(first);
+    return jobs.every(({ endedAt }) => endedAt !== null) ? { ready: jobs } : { waiting: progressText(jobs) };
   }).finally(() => progress.end());
 }
 

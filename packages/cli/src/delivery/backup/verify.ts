@@ -1,7 +1,6 @@
-import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { followJob, readCatalog, requestJob, requireSuccess } from "../../storage/volume/backup-api.ts";
+import { readCatalog, runJobs } from "../../storage/volume/backup-api.ts";
 import { leftOutText, readSets, withTarget, type Target } from "./target.ts";
 
 /** `aether app backup verify NAME`. A volume's job reads its whole repository, so one job for each repository is enough. */
@@ -16,11 +15,9 @@ export async function verifyRepositories(target: Target): Promise<void> {
   const volumeByRepository = new Map<string | null, string>();
   for (const { volume } of sets.volumes) volumeByRepository.set((await readCatalog(api, volume)).repository, volume);
 
-  const requested: string[] = [];
-  for (const volume of volumeByRepository.values()) requested.push(await requestJob(api, volume, { kind: "verify" }));
+  const tasks = Array.from(volumeByRepository.values(), (volume) => ({ volume, task: { kind: "verify" } as const }));
+  const jobs = await runJobs(target, tasks);
   if (call.switched("detach"))
-    return printResult(call, shell, { jobs: requested }, `the check of ${name} is requested; see: aether volume job list`);
-  const jobs: JobShown[] = [];
-  for (const job of requested) jobs.push(requireSuccess(await followJob(target, job)));
+    return printResult(call, shell, { jobs }, `the check of ${name} is requested; see: aether volume job list`);
   printResult(call, shell, { jobs }, `the nodes have read each repository of ${name}, and found no error`);
 }

@@ -15,7 +15,8 @@ export const run = withVmBackups(async (session) => {
   const { volumes, vm } = (await readWorkload(api, workload)).spec.template;
   if (!volumes.some(({ path }) => path === "/"))
     shell.err("note: the root disk is no volume, so the backup has only its image\n");
-  if (vm?.tpmKey !== undefined) shell.err(`note: no backup has secrets, and the TPM opens only with ${printable(vm.tpmKey)}\n`);
+  if (vm?.tpmKey !== undefined)
+    shell.err(`note: no backup has the secrets that you set, and the TPM opens only with ${printable(vm.tpmKey)}\n`);
   if (!(await awaitJob(session, answer.job))) return;
   const job = await clientOf(api).volumeBackups.job(answer.job);
   const { backup, capture, readBytes = 0 } = job.outcome;

@@ -17,6 +17,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { readCatalog } from "../volume/backup-api.ts";
+import { formatPlannedSecrets, formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
 import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
@@ -68,6 +69,7 @@ const restoreBackup = withVmBackups(async (session) => {
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${outcome.kept.whyNot}\n`);
   for (const volume of outcome.kept?.volumes ?? [])
     shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
+  shell.err(formatRestoredSecrets([outcome]));
   const now = await readWorkload(api, workload);
   const words = `${workload} on ${node} is restored from ${what}`;
   if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);
@@ -103,12 +105,15 @@ async function restoreInPlace(chosen: Chosen, { definition, names }: Contents, w
   const { api, call, shell, workload } = session;
   const present = (await readWorkload(api, workload)).spec.template;
   const changes = call.switched("keep-definition") ? [] : listChanges(present, definition.template);
+  const plans = [];
   for (const { name, volume } of source.catalog?.disks ?? []) {
     const plan = (await readCatalog(api, volume)).restorePlan;
+    plans.push(plan);
     if (!names.includes(name)) shell.err(`note: the backup does not have ${volume}, which keeps its present data\n`);
     else if (plan !== undefined)
       shell.err(`the present data of ${volume} (${plan.replaces}) ${fateText(session, plan.whyNotKept)}\n`);
   }
+  shell.err(formatPlannedSecrets(plans));
   await noteAttachedVolumes(session, source.instance, "is not restored, and keeps its present data");
   const former = changes.length === 0 ? "" : `, and brings back its former ${changes.join(", ")}`;
   await confirmByName(
@@ -154,7 +159,8 @@ async function restoreAsNew(chosen: Chosen, { definition: stored, names }: Conte
   for (const { name } of template.volumes.filter((entry) => !isReader(entry) && !names.includes(entry.name)))
     shell.err(`warning: the backup does not have the volume ${name}, which starts empty\n`);
   const secrets = repository === undefined ? [] : secretPathsOf(template, tenant);
-  if (secrets.length > 0) shell.err(`note: no backup has secrets, and the machine needs ${printable(secrets.join(", "))}\n`);
+  if (secrets.length > 0)
+    shell.err(`note: this restore sets no secrets, and the machine needs ${printable(secrets.join(", "))}\n`);
   return { workload, written };
 }
 

@@ -1,5 +1,5 @@
 /** `aether workload restore NAME --undo`: each disk goes back to the data that the machine's last restore or revert has replaced. */
-import type { JobShown, Undo } from "@aether/core/internal/storage/backup/shapes";
+import type { Undo } from "@aether/core/internal/storage/backup/shapes";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { readWorkload } from "../../base/placement/read.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -8,7 +8,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { chooseInstance, type MachineSession } from "../vm-snapshot/api.ts";
 import { prepareWait } from "../volume/await-users.ts";
-import { followJob, readUndo, requestJob, requireSuccess } from "../volume/backup-api.ts";
+import { readUndo, runJobs } from "../volume/backup-api.ts";
 import { withVmBackups } from "./source.ts";
 
 type DiskUndo = Undo & { readonly volume: string };
@@ -36,17 +36,9 @@ export async function undoRestore(session: MachineSession): Promise<void> {
   const question = `this stops ${instance}, replaces its disks with ${what}, and keeps its present definition`;
   await confirmByName(shell, question, workload, call.switched("yes"));
   const awaitInstances = await prepareWait(session, disks);
-  const requested: string[] = [];
-  for (const { volume, task } of undos) requested.push(await requestJob(api, volume, task));
+  const jobs = await runJobs(session, undos);
   if (call.switched("detach"))
-    return printResult(
-      call,
-      shell,
-      { instance, jobs: requested },
-      `the undo is requested; see: aether volume job list ${workload}`,
-    );
-  const jobs: JobShown[] = [];
-  for (const job of requested) jobs.push(requireSuccess(await followJob(session, job)));
+    return printResult(call, shell, { instance, jobs }, `the undo is requested; see: aether volume job list ${workload}`);
   printResult(call, shell, { instance, jobs }, `the disks of ${instance} are back at ${what}`);
   await awaitInstances();
 }

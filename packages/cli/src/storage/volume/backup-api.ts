@@ -14,7 +14,7 @@ import { endsInFormerName } from "../../base/terminal/old-spellings.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
+import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { activityText } from "./backup-text.ts";
 
 export interface Session {
@@ -97,6 +97,19 @@ export async function runJob(
   return job;
 }
 
+/** Requests all jobs, and follows them until all have succeeded. With --detach it gives only their ids. */
+export async function runJobs(
+  session: Session,
+  tasks: readonly { readonly volume: string; readonly task: JobTask }[],
+): Promise<readonly JobShown[] | readonly string[]> {
+  const ids: string[] = [];
+  for (const { volume, task } of tasks) ids.push(await requestJob(session.api, volume, task));
+  if (session.call.switched("detach")) return ids;
+  const jobs: JobShown[] = [];
+  for (const id of ids) jobs.push(requireSuccess(await followJob(session, id)));
+  return jobs;
+}
+
 /** Has a node list the backups in the repository itself, by a job, instead of taking them from the cluster's catalog. */
 export async function listBackups(session: Session, volume: string, from: string): Promise<Outcome> {
   return requireSuccess(await followJob(session, await requestJob(session.api, volume, { kind: "list", from }), 120_000)).outcome;
@@ -115,27 +128,39 @@ export function followJob(
   isReady = (_job: JobShown) => false,
 ): Promise<JobShown> {
   const progress = follow(shell);
-  const began = performance.now();
   const waiting = {
     what: `job ${id} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,
     hint: `it goes on without you, unless: aether volume job cancel ${id}`,
     say: (text: string) => progress.say(text),
   };
+  return pollJob(api, id, waiting, isReady).finally(() => progress.end());
+}
+
+export function pollJob(api: Api, id: string, waiting: Waiting, isReady = (_job: JobShown) => false): Promise<JobShown> {
+  return pollPatiently(waiting, async () => {
+    const job = await clientOf(api).volumeBackups.job(id);
+    return job.endedAt === null && !isReady(job) ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
+  });
+}
+
+/** Like `waitFor`, for work that may take hours, and that outlasts a change of leader. */
+export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
+  const began = performance.now();
   let failures = 0;
   return waitFor(waiting, async () => {
     // The pause grows with the elapsed time, so the end is noticed about 1 % late.
     await sleep(Math.min(1_000, (performance.now() - began) / 100));
     try {
-      const job = await clientOf(api).volumeBackups.job(id);
+      const probed = await probe();
       failures = 0;
-      return job.endedAt === null && !isReady(job) ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
+      return probed;
     } catch (error) {
       // A member that dies during a call looks like one that refuses the certificate. So only three such failures in a row count.
       if (error instanceof Failure && (error.code === exit.notReady || ++failures < 3)) return { waiting: error.message };
       throw error;
     }
-  }).finally(() => progress.end());
+  });
 }
 
 /** Throws unless the job has succeeded. A job that failed may still have made its backup or snapshot, and the hint then says so. */

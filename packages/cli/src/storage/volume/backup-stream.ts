@@ -26,7 +26,7 @@ export function checkedPath(given: string): string {
 export async function* readBackup(
   session: Session,
   volume: string,
-  { from, backup, disk }: BackupChoice,
+  { from, backup, disk }: Omit<BackupChoice, "what">,
   request: Pick<BackupRequest, "action" | "path">,
   onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {
@@ -41,7 +41,12 @@ export async function* readBackup(
   const ended = Promise.all([stream.exited, text(stream.stderr), stream.end.transmit(channels.stdin, [])]);
   // A broken stream is reported below, when its bytes have been read.
   ended.catch(() => undefined);
-  yield* stream.stdout as AsyncIterable<Buffer>;
+  try {
+    yield* stream.stdout as AsyncIterable<Buffer>;
+  } finally {
+    // The job would wait for a caller that has had enough.
+    if (!stream.stdout.readableEnded) stream.end.abort();
+  }
   const [code, message] = await ended;
   if (code === 0) return;
   if (code === leftOutCode && onLeftOut !== undefined) return onLeftOut(message.split("\n").map((line) => printable(line)));

@@ -9,8 +9,9 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, readUndo, runJob, withBackups, type Session } from "./backup-api.ts";
-import { checkedPath } from "./backup-stream.ts";
+import { checkedPath, readBackup } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
+import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
@@ -38,6 +39,8 @@ export async function restoreVolume(session: Session): Promise<void> {
   const path = paths.join(", ");
   const volume = await readVolume(api, id);
   const { restorePlan } = await readCatalog(api, id);
+  if (restorePlan?.omitsJournals === true && task.kind === "restore" && paths.length === 1)
+    await refuseLoneDatabase(path, readBackup(session, id, task, { action: "download", path }));
   if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, "node" in task ? task.node : undefined)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);

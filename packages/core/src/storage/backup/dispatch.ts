@@ -39,7 +39,7 @@ import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./generated-secrets.ts";
-import { keepingTerms } from "./replaced-data.ts";
+import { keepingTerms, whyNotKept } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { findOldAgentFault } from "./vm-backups.ts";
@@ -62,7 +62,7 @@ export function planDispatch(world: World, job: VolumeJob): Dispatch {
   if (job.row.task.kind === "restore") return "among" in own ? followEarlierRestore(world, job, others, own) : own;
   // A backup that began alone would wait for the others with its hook's locks held.
   for (const other of others) {
-    const dispatch = other.row.state === "queued" && job.row.task.kind === "backup" ? planOwnDispatch(world, other) : own;
+    const dispatch = other.row.state === "queued" && !replacesData(job.row.task) ? planOwnDispatch(world, other) : own;
     if ("waits" in dispatch) return { waits: `${other.row.volume}: ${dispatch.waits}` };
   }
   return own;
@@ -141,7 +141,8 @@ export function findAgentFault(world: World, volume: string, task: JobTask, node
   if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
     return `several paths need an agent of 0.8.0, and that of ${node} is older`;
   const isDatabase = task.kind === "restore" && listJournalEndings(task.path ?? "", "").length > 0;
-  if (isDatabase && !agentSupports(world, node, "databaseJournals"))
+  // The members see only the name. The command reads the file's header, so a name is refused only where no undo could mend a mistake.
+  if (isDatabase && !agentSupports(world, node, "databaseJournals") && whyNotKept(world, [volume], node) !== null)
     return `the agent of ${node} is older than 0.8.0, and would leave a database's present journal; upgrade it, or restore the parent folder`;
   if (agentSupports(world, node, "backupTools")) return null;
   const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;

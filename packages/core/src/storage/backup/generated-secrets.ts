@@ -46,8 +46,8 @@ export function listHeldSecrets(world: World, volume: string): readonly string[]
     .slice(0, carriedSecretsMax);
 }
 
-export function secretTerms(world: World, { volume, task, vm }: VolumeJobRow, node: string): Pick<Terms, "secrets"> {
-  const carriesSecrets = vm === undefined && ["backup", "restore"].includes(task.kind) && !isPartial(task);
+export function secretTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "secrets"> {
+  const carriesSecrets = ["backup", "restore"].includes(task.kind) && !isPartial(task);
   const paths = carriesSecrets && agentSupports(world, node, "secretsWithData") ? listHeldSecrets(world, volume) : [];
   return paths.length === 0 ? {} : { secrets: paths.map((path) => ({ path, use: describeUse(world, path) })) };
 }

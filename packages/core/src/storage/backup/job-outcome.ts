@@ -98,7 +98,8 @@ function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Eve
   if (taken !== undefined) {
     // A standalone volume can grow, and a volume that is made from the snapshot needs the size at which the snapshot was taken.
     const size = order !== null && isStandalone(volume) ? { sizeBytes: order.sizeBytes } : {};
-    snapshots.push({ ...taken, at: job.startedAt ?? 0, scheduled: job.dueAt !== null, ...size });
+    const label = job.set && { set: labelOfSet(job.set) };
+    snapshots.push({ ...taken, at: job.startedAt ?? 0, scheduled: job.dueAt !== null, ...size, ...label });
   }
   // A blank snapshot is on no node, so it stays although the node does not list it.
   const present = snapshots.filter(({ name, blank }) => blank === true || namesOnNode.includes(name));

@@ -7,6 +7,7 @@ import { volumeBackupFailing } from "./conditions.ts";
 import { volumeJobRules } from "./decide.ts";
 import { volumeBackupEvents } from "./events.ts";
 import { volumeBackupRoutes } from "./routes.ts";
+import { snapshotSetRules } from "./sets/snapshots.ts";
 import { catalogs, evolveCatalog } from "./state.ts";
 import { backupSetRules } from "./sets/decide.ts";
 import { backupSetRoutes } from "./sets/routes.ts";
@@ -14,7 +15,7 @@ import { backupSetRoutes } from "./sets/routes.ts";
 export const volumeJob = defineNoun({
   ...volumeJobs,
   events: volumeJobEvents,
-  commands: [...volumeJobRules, ...backupSetRules],
+  commands: [...volumeJobRules, ...backupSetRules, ...snapshotSetRules],
   evolve: evolveVolumeJob,
   view: volumeJobView,
 });

@@ -176,6 +176,8 @@ export const Snapshot = Schema.Struct({
   blank: optional(Schema.Literal(true)),
   /** It holds the data that a restore has replaced, and is removed at this time. Feature level 7. */
   keptUntil: optional(Timestamp),
+  /** It is a part of an application's snapshot. Feature level 8. */
+  set: optional(SetLabel),
 });
 export type Snapshot = typeof Snapshot.Type;
 

@@ -4,7 +4,7 @@ import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ReportVolumeJob } from "./commands.ts";
-import { needsBackupTools, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
+import { needsBackupTools, isVmBackupJob, usesRepository, volumeJobs, type VolumeJobRow, replacesData } from "./state.ts";
 import { jobsInView, type JobOrder } from "./view-key.ts";
 
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
@@ -13,6 +13,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   // An older agent would work on the first disk of a machine alone.
   needs: ({ vm, task, order, set }) => {
     if (task.kind === "reclaim") return levelFor("reclaims");
+    if (set !== undefined && task.kind === "snapshot") return levelFor("applicationSnapshots");
     if ("morePaths" in task) return levelFor("severalPaths");
     if ((set !== undefined && task.kind === "backup") || order?.keptSets !== undefined) return levelFor("backupSets");
     if (needsBackupTools(task) || isVmBackupJob({ task, ...(vm && { vm }) }) || order?.exclude !== undefined)
@@ -31,7 +32,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           at: startedAt ?? 0,
           ...(vm && { vm }),
           // The steps of a restore concern only the leader.
-          ...(set !== undefined && task.kind === "backup" && { set }),
+          ...(set !== undefined && !replacesData(task) && { set }),
           ...(levelSupports(level, "scheduledVolumeJobs") && dueAt !== null && { scheduled: true }),
           ...(levelSupports(level, "backupTools") && task.kind === "verify" && lastBackupOf(world, volume)),
           ...(levelSupports(level, "scopedNames") && usesRepository(task) && fullNameField(world, volume)),

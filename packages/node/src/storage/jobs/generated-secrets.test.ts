@@ -4,6 +4,7 @@ import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-form
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { findOutage, needsVolume } from "@aether/core/internal/delivery/outage/find";
 import { registry } from "@aether/core/internal/registry";
+import { secretTerms } from "@aether/core/internal/storage/backup/generated-secrets";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -221,6 +222,13 @@ it.for([
   const shop = await deployed(levels);
   const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
   expect(order!.secrets?.map(({ use }) => use)).toEqual(uses);
+});
+
+it("the backup of a whole machine has the secrets of its disks", async () => {
+  const shop = await deployed();
+  const { row } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!;
+  const vm = { instance: "db.0", revision: 1, disks: [row.volume] };
+  expect(secretTerms(shop.world, { ...row, vm }, "a1").secrets?.[0]?.path).toBe(path);
 });
 
 describe("the restore of the cluster", () => {

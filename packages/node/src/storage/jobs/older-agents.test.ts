@@ -1,7 +1,9 @@
 /** What an agent of 0.7.0 is kept from doing. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { VolumeSnapshotsListed } from "@aether/core/internal/storage/backup/events";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { ownSnapshotsMax } from "@aether/core/internal/storage/job/limits";
 import { expect, it } from "vitest";
 import { ask, id, made, ordered, report, restore, running, shown } from "./testing/job-market.ts";
 
@@ -17,11 +19,16 @@ it.for([
   expect(showCatalog(market.world, id).problems).toHaveLength(problems);
 });
 
-it("an agent that knows no journals restores no database's file", async () => {
+it("an agent that knows no journals restores a file that is named like a database, if that can be undone", async () => {
   const market = await running({}, {}, 7);
-  const database = await ask(market, { ...restore, path: "app.db" });
-  expect(shown(market, database).outcome.fault).toContain("present journal");
-  const other = await ask(market, { ...restore, path: "notes" });
-  expect(shown(market, other).state).toBe("running");
+  expect(shown(market, await ask(market, { ...restore, path: "app.db" })).state).toBe("running");
   expect(planRestore(market.world, id)?.omitsJournals).toBe(true);
+});
+
+it("it does not if the present file would be lost", async () => {
+  const market = await running({}, {}, 7);
+  const snapshot = { at: 1, consistency: "stopped", scheduled: false } as const;
+  const snapshots = Array.from({ length: ownSnapshotsMax }, (_, number) => ({ ...snapshot, name: `s${number}` }));
+  market.apply([VolumeSnapshotsListed.of(id, { node: null, snapshots })]);
+  expect(shown(market, await ask(market, { ...restore, path: "app.db" })).outcome.fault).toContain("present journal");
 });

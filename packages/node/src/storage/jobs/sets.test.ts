@@ -1,109 +1,16 @@
 /** The backup and the restore of a whole application, with the real controllers, and nodes that report what the test says. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
-import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { RosterSet } from "@aether/core/internal/workloads/roster/events";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../delivery/deployments/testing/site.ts";
 import { ask, report, shown } from "./testing/job-market.ts";
-
-const blueprint = (backup = "") => `
-[backup]
-repository = "/backups"
-password = "\${secrets:restic}"
-method = "snapshot"
-${backup}
-[[volumes]]
-name = "uploads"
-size = "1GiB"
-[[services]]
-name = "db"
-command = ["run"]
-cpu = 0.1
-instances = 2
-volumes = [{ name = "data", path = "data", size = "1GiB" }, { name = "wal", path = "wal", size = "1GiB" }]
-backup = { before = "checkpoint" }
-[[services]]
-name = "web"
-command = ["run"]
-cpu = 0.1
-volumes = [{ name = "uploads", path = "uploads" }]
-`;
-const all = "db ×2, web ×1";
-
-class Shop extends Site {
-  #backups = 0;
-
-  constructor() {
-    super();
-    const from = featureLevelOf(this.world);
-    if (from < 7) this.apply([FeatureLevelRaised.of("home", { from, level: 7 })]);
-    for (const node of ["a1", "a2"]) this.reportAgent(node, { level: 7 });
-  }
-
-  open(kind: string): readonly VolumeJob[] {
-    return [...this.world.all(volumeJobs)].filter(({ row }) => isOpen(row) && row.task.kind === kind);
-  }
-
-  sets(service?: string) {
-    return showSets(this.world, { application: "shop", service });
-  }
-
-  async reportAll(jobs: readonly VolumeJob[], state: object): Promise<void> {
-    for (const { id } of jobs) await report(this, id, state);
-  }
-
-  /** One after the other, since each may be making the repository. */
-  async prepare(): Promise<void> {
-    for (;;) {
-      const job = this.open("backup").find(({ row }) => row.order !== null && row.set?.reached === undefined);
-      if (job === undefined) return;
-      await report(this, job.id, { reached: "prepared" });
-    }
-  }
-
-  async upload(jobs: readonly VolumeJob[]): Promise<void> {
-    for (const { id } of jobs) {
-      const backup = { id: (++this.#backups).toString(16).padStart(8, "0"), bytes: 1, addedBytes: 1, consistency: "frozen" };
-      await report(this, id, { outcome: { backup } });
-    }
-  }
-
-  /** Resolves with the sets that each upkeep was told to keep. */
-  async finishUpkeep(): Promise<ReadonlyMap<string, readonly string[] | undefined>> {
-    const kept = new Map<string, readonly string[] | undefined>();
-    for (;;) {
-      const job = this.open("verify").find(({ row }) => row.order !== null);
-      if (job === undefined) return kept;
-      kept.set(job.row.volume, job.row.order?.keptSets);
-      await report(this, job.id, { outcome: {} });
-    }
-  }
-
-  async backUp(): Promise<string> {
-    await this.order("BackUpApplication", "shop");
-    await this.prepare();
-    await this.reportAll(this.open("backup"), { reached: "captured" });
-    await this.upload(this.open("backup"));
-    await this.finishUpkeep();
-    return this.sets().backups.at(-1)!.id;
-  }
-
-  /** Resolves with the jobs, when all are told to swap. */
-  async restoreUntilSwap(backup: string): Promise<readonly VolumeJob[]> {
-    await this.order("RestoreApplication", "shop", { backup });
-    await this.reportAll(this.open("restore"), { staged: true });
-    await this.pass(2_000);
-    return this.open("restore");
-  }
-}
+import { all, blueprint, Shop } from "./testing/shop.ts";
 
 async function deployed(backup = ""): Promise<Shop> {
   const site = new Shop();
@@ -352,16 +259,18 @@ volumes = [{ name = "out", path = "out", size = "1GiB" }]\n`;
     expect(await site.restoreUntilSwap(backup)).toHaveLength(5);
   });
 
-  it("is restored from a backup that has it", async () => {
+  it("is restored from a backup that has it, and does not keep the others from an undo", async () => {
     const { site, backup } = await backedUp();
     const set = { id: backup, instances: 0, inStep: true, application: "shop" };
     const backups = [{ id: "0000000b", at: 0, bytes: null, consistency: "stopped", set }];
     await report(site, await ask(site, { kind: "list", from: volume }, volume), { outcome: { backups } });
     await site.pass(120_000);
     expect(site.sets().backups[0]?.volumes).toHaveLength(6);
-    await site.reportAll(await site.restoreUntilSwap(backup), { outcome: {} });
-    await site.pass(5_000);
+    await site.finishSwaps(await site.restoreUntilSwap(backup));
     expect(site.world.get(volumes, volume)?.row.used).toBe(true);
     expect(site.running()).toBe(all);
+    expect(site.sets().undo).not.toBeNull();
+    await site.order("RestoreApplication", "shop", { backup: site.sets().undo?.id, undo: true });
+    expect(site.open("rollback")).toHaveLength(5);
   });
 });

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../../kernel/define.ts";
 import { Name } from "../../../workloads/spec/spec.ts";
-import { SetId } from "../../job/shapes.ts";
+import { SetId, SnapshotName } from "../../job/shapes.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
 
@@ -16,3 +16,8 @@ export const BackUpApplication = defineCommand({ ...operator, type: "BackUpAppli
 export const RestoreApplication = defineCommand({ ...operator, type: "RestoreApplication", fields: restoreFields });
 /** Lets the instances start on what a restore that has failed part-way has left. */
 export const AcceptPartialRestore = defineCommand({ ...operator, type: "AcceptPartialRestore", fields: scopeFields });
+
+export const snapshotFields = { ...scopeFields, snapshot: SnapshotName };
+/** Feature level 8. The answer of these two is `{id, jobs}`. */
+export const SnapshotApplication = defineCommand({ ...operator, type: "SnapshotApplication", fields: snapshotFields });
+export const RevertApplication = defineCommand({ ...operator, type: "RevertApplication", fields: snapshotFields });

@@ -19,22 +19,32 @@ import { requestRefusal } from "../request-refusals.ts";
 import { cancelAll, pass } from "./advance.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
 import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf } from "./jobs.ts";
-import { listKnownSets, listMembers, membersMax, servicesOf, type KnownSet, type Member, type Scope } from "./scope.ts";
+import {
+  listKnownSets,
+  listMembers,
+  membersMax,
+  servicesOf,
+  type KnownSet,
+  type Member,
+  type Scope,
+  isCovered,
+  listSnapshotMembers,
+} from "./scope.ts";
 import { undoTaskOf } from "../set-aside.ts";
+import { listUndoMembers } from "./undo.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
-/** Chooses the unfilled volumes that count as members for this command. */
-type ChooseUnfilled<C> = (world: World, command: C, unfilled: readonly Member[]) => readonly Member[];
+type ChooseMembers<C> = (world: World, command: C) => readonly Member[];
 type ScopedCommand = { readonly id: string; readonly service?: string };
 
 export const backupSetRules = [
-  BackUpApplication.decidedBy(withMembers(decideBackup)),
-  RestoreApplication.decidedBy(withMembers(decideRestore, listFilledByRestore)),
-  AcceptPartialRestore.decidedBy(withMembers(decideAcceptance, (_world, _command, unfilled) => unfilled)),
+  BackUpApplication.decidedBy(withMembers(decideBackup, (world, command) => listMembers(world, scopeOf(command)).members)),
+  RestoreApplication.decidedBy(withMembers(decideRestore, listRestored)),
+  AcceptPartialRestore.decidedBy(withMembers(decideAcceptance, listAllVolumes)),
 ];
 
-const scopeOf = ({ id, service }: ScopedCommand): Scope => ({ application: id, service });
-const nameOf = (world: World, { application, service }: Scope): string =>
+export const scopeOf = ({ id, service }: ScopedCommand): Scope => ({ application: id, service });
+export const nameOf = (world: World, { application, service }: Scope): string =>
   service === undefined ? application : fullNameOf(world, service);
 
 /** Another tenant's application gets the same answer as one that does not exist. */
@@ -45,19 +55,19 @@ export function unknownScopeRefusal(world: World, caller: Pick<Identity, "name">
   return reject("not_found", `there is no ${what} ${scope.application}`, "see: aether app list");
 }
 
-function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseUnfilled: ChooseUnfilled<C> = () => []) {
+export function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseMembers: ChooseMembers<C>) {
   return (world: World, command: C, context: DecideContext): Decision => {
     const scope = scopeOf(command);
     const refusal = unknownScopeRefusal(world, context.actor, scope) ?? actorRefusal(world, context);
     if (refusal !== null) return refusal;
     if (!supports(world, "backupSets")) return refuseFeature("backupSets", "this");
     const name = nameOf(world, scope);
-    const { members: filled, unfilled, leftOut } = listMembers(world, scope);
-    const members = [...filled, ...chooseUnfilled(world, command, unfilled)];
+    const members = chooseMembers(world, command);
     if (members.length > membersMax)
       return reject("too_large", `${name} has more than ${membersMax} volumes`, "name one service at a time");
     if (members.length > 0) return rule(world, command, context, members);
-    if (leftOut.length === 0) return reject("conflict", `${name} has no volume`, "see: aether volume list");
+    if (listMembers(world, scope).leftOut.length === 0)
+      return reject("conflict", `${name} has no volume`, "see: aether volume list");
     return reject(
       "conflict",
       `no volume of ${name} has a repository`,
@@ -75,29 +85,45 @@ function decideBackup(world: World, command: ScopedCommand, context: DecideConte
       `${name} cannot be backed up as a whole: ${unfit}`,
       "for one volume: aether volume backup create ID",
     );
-  const [open] = listOpenSetJobs(world, members);
-  if (open !== undefined) return busyRefusal(name, open);
-  if (findHoldOn(world, members) !== undefined)
-    return reject("conflict", `the last restore of ${name} is not complete`, `see: aether app backup list ${name}`);
-  const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, { kind: "backup" }) ?? []);
-  if (refusal !== undefined) return refusal;
+  const refusal = captureRefusal(world, context, name, members, { kind: "backup" });
+  if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
   const events = requestBackups(world, members, id, null);
   return { events, answer: { id, jobs: events.map((event) => event.id) } };
 }
 
-function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
-  const work = replacesData(row.task) ? "restored" : "backed up";
-  return reject("conflict", `${name} is being ${work} already`, `wait, or: aether volume job cancel ${id}`);
+/** Why no backup or snapshot of these volumes can begin now, or null. */
+export function captureRefusal(
+  world: World,
+  context: DecideContext,
+  name: string,
+  members: readonly Member[],
+  task: JobTask,
+): Rejection | null {
+  const [open] = listOpenSetJobs(world, members);
+  if (open !== undefined) return busyRefusal(name, open);
+  if (findHoldOn(world, members) !== undefined)
+    return reject("conflict", `the last restore of ${name} is not complete`, `see: aether app backup list ${name}`);
+  return members.flatMap(({ volume }) => requestRefusal(world, context, volume, task) ?? [])[0] ?? null;
 }
 
-function listFilledByRestore(
-  world: World,
-  { backup }: typeof RestoreApplication.Type,
-  unfilled: readonly Member[],
-): readonly Member[] {
-  const known = listKnownSets(world, unfilled).find(({ id }) => id === backup);
-  return unfilled.filter(({ volume }) => known?.backups.has(volume) === true);
+function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
+  const hint = `wait, or: aether volume job cancel ${id}`;
+  if (row.task.kind === "snapshot") return reject("conflict", `a snapshot of ${name} is being taken`, hint);
+  const work = replacesData(row.task) ? "restored" : "backed up";
+  return reject("conflict", `${name} is being ${work} already`, hint);
+}
+
+function listRestored(world: World, command: typeof RestoreApplication.Type): readonly Member[] {
+  if (command.undo === true) return listUndoMembers(world, listSnapshotMembers(world, scopeOf(command)).members, command.backup);
+  const { members, unfilled } = listMembers(world, scopeOf(command));
+  const known = listKnownSets(world, unfilled).find(({ id }) => id === command.backup);
+  return [...members, ...unfilled.filter(({ volume }) => known?.backups.has(volume) === true)];
+}
+
+function listAllVolumes(world: World, command: ScopedCommand): readonly Member[] {
+  const { members, unfilled } = listSnapshotMembers(world, scopeOf(command));
+  return [...members, ...unfilled];
 }
 
 function decideRestore(
@@ -116,6 +142,15 @@ function decideRestore(
     command.undo === true
       ? undoTaskOf(world, volume, command.backup)
       : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
+  return requestRestores(world, context, members, taskOf);
+}
+
+export function requestRestores(
+  world: World,
+  context: DecideContext,
+  members: readonly Member[],
+  taskOf: (volume: string) => JobTask,
+): Decision {
   const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
   if (refusal !== undefined) return refusal;
 
@@ -145,13 +180,17 @@ export function backupRefusal(world: World, scope: Scope, known: KnownSet | unde
       `backup ${id} lacks ${missing}`,
       `choose a whole one, or name a service: aether app backup list ${name}`,
     );
+  return resizedRefusal(world, known, `backup ${id}`);
+}
+
+export function resizedRefusal(world: World, known: KnownSet<unknown>, what: string): Rejection | null {
   const [resized] = known.resized;
   if (resized === undefined) return null;
   const [service, instances] = resized;
   const serviceName = fullNameOf(world, service);
   return reject(
     "conflict",
-    `backup ${id} is of ${instances} instances of ${serviceName}, which has another number now`,
+    `${what} is of ${instances} instances of ${serviceName}, which has another number now`,
     `first: aether app scale ${serviceName} --instances ${instances}`,
   );
 }
@@ -198,12 +237,16 @@ function narrowerRefusal(world: World, scope: Scope, members: readonly Member[])
   const hold = findHoldOn(world, members);
   if (hold === undefined) return null;
   const idsOf = (some: readonly Member[]) => new Set(some.map(({ volume }) => volume));
-  const present = idsOf(listMembers(world, { application: scope.application }).members);
+  const present = idsOf(listSnapshotMembers(world, { application: scope.application }).members);
   const replaced = idsOf(members);
   const other = jobsOfSet(world, hold).find(({ row }) => present.has(row.volume) && !replaced.has(row.volume));
   if (other === undefined) return null;
   const message = `a restore that has failed part-way also had ${other.row.volume}`;
-  return reject("conflict", message, `restore all: aether app restore ${scope.application}`);
+  const again = `aether app restore ${scope.application}`;
+  const hint = isCovered(world, other.row.volume)
+    ? `restore all: ${again}`
+    : `restore a snapshot, or first: ${again} --accept-partial`;
+  return reject("conflict", message, hint);
 }
 
 /** The hold is also found by its workload, since the volume that the restore has failed on may have left the blueprint. */

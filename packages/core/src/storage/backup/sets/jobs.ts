@@ -10,7 +10,7 @@ import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobRequested } from "../../job/events.ts";
 import type { JobTask } from "../../job/shapes.ts";
-import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob } from "../../job/state.ts";
+import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob, replacesData } from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
@@ -62,6 +62,8 @@ export function explainUnfit(world: World, members: readonly Member[]): string |
 
 /** The volume may have moved since the request. An older agent would neither wait for the other jobs nor mark the backup. */
 export function findSetAgentFault(world: World, { row }: VolumeJob, node: string): string | null {
+  if (row.set !== undefined && row.task.kind === "snapshot" && !agentSupports(world, node, "applicationSnapshots"))
+    return `the agent of ${node} is older than 0.8.0`;
   const isTooOld = row.set !== undefined && row.task.kind === "backup" && !agentSupports(world, node, "backupSets");
   return isTooOld ? `the agent of ${node} is older than 0.7.0` : null;
 }
@@ -94,7 +96,7 @@ export function withHooksOnce(world: World, job: VolumeJob, policy: BackupPolicy
   const hookInstance = ({ row: { volume } }: VolumeJob): string =>
     `${workloadOfVolume(world, volume)}.${isApplicationVolume(world, volume) ? "0" : slotOf(volume)}`;
   const first = listInStep(world, job).find((each) => hookInstance(each) === hookInstance(job));
-  if (job.row.task.kind !== "backup" || first === undefined || first.id === job.id) return policy;
+  if (replacesData(job.row.task) || first === undefined || first.id === job.id) return policy;
   const { before: _before, after: _after, ...withoutHooks } = policy;
   return withoutHooks;
 }

@@ -9,13 +9,23 @@ import { noJob } from "../decide.ts";
 import { planRestore } from "../replaced-data.ts";
 import { JobShown } from "../shapes.ts";
 import { showJob } from "../show.ts";
-import { listUndos } from "../set-aside.ts";
-import { AcceptPartialRestore, BackUpApplication, RestoreApplication, restoreFields, scopeFields } from "./commands.ts";
+import {
+  AcceptPartialRestore,
+  BackUpApplication,
+  RestoreApplication,
+  restoreFields,
+  scopeFields,
+  RevertApplication,
+  SnapshotApplication,
+  snapshotFields,
+} from "./commands.ts";
 import { backupRefusal, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
 import { findHoldOn } from "./jobs.ts";
-import { listKnownSets, listMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
-import { SetsShown, type SetShown } from "./shapes.ts";
+import { listKnownSets, listMembers, type KnownSet, type Member, type Scope, listSnapshotMembers } from "./scope.ts";
+import { SetsShown, type SetShown, SnapshotsShown } from "./shapes.ts";
 import { listApplicationNames } from "../../../workloads/names/application-names.ts";
+import { listKnownSnapshots, snapshotRefusal } from "./snapshots.ts";
+import { findUndo } from "./undo.ts";
 
 const params = { name: Schema.String };
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
@@ -61,6 +71,34 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     success: Written,
     command: (_world, request) => AcceptPartialRestore.unparsed(request.params.name, request.payload),
   }),
+  snapshots: route({
+    ...read,
+    path: "/v1/applications/{name}/snapshots",
+    summary: "The snapshots of an application, or of its service with the id `service`",
+    params,
+    query: { ...consistency, service: Schema.optionalKey(Schema.String) },
+    success: SnapshotsShown,
+    read: (world, { params: { name }, query: { service }, caller }) => {
+      const scope = { application: name, service };
+      return unknownScopeRefusal(world, caller, scope) ?? showSnapshots(world, scope);
+    },
+  }),
+  snapshot: route({
+    ...write,
+    path: "/v1/applications/{name}/snapshots",
+    summary: "Take a snapshot of all volumes of an application, or of one service, at one moment",
+    payload: Schema.Struct(snapshotFields),
+    success: requested,
+    command: (_world, request) => SnapshotApplication.unparsed(request.params.name, request.payload),
+  }),
+  revert: route({
+    ...write,
+    path: "/v1/applications/{name}/revert",
+    summary: "Stop the instances, take all their volumes back to a snapshot, and start them",
+    payload: Schema.Struct(snapshotFields),
+    success: requested,
+    command: (_world, request) => RevertApplication.unparsed(request.params.name, request.payload),
+  }),
   jobs: route({
     ...read,
     path: "/v1/volume-jobs/{id}/set",
@@ -78,16 +116,14 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
 
 export function showSets(world: World, scope: Scope): SetsShown {
   const { members, unfilled, leftOut } = listMembers(world, scope);
-  const hold = findHoldOn(world, [...members, ...unfilled]);
+  const withData = listSnapshotMembers(world, scope).members;
+  const hold = findHoldOn(world, [...withData, ...unfilled]);
   return {
-    volumes: members.map(({ volume }) => {
-      const restorePlan = planRestore(world, volume);
-      return { volume, ...(restorePlan && { restorePlan }) };
-    }),
+    volumes: members.map((member) => showVolume(world, member)),
     ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
     backups: listKnownSets(world, members, unfilled).map((known) => showSet(world, scope, known)),
-    undo: findUndo(world, members),
+    undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
   };
@@ -114,9 +150,18 @@ function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
 const showObstacle = (refusal: Rejection | null): SetShown["obstacle"] =>
   refusal && { message: refusal.message, hint: refusal.hint ?? "" };
 
-/** The ids of all jobs of one restore end in the restore's id. */
-function findUndo(world: World, members: readonly Member[]): SetsShown["undo"] {
-  const [first = [], ...others] = members.map(({ volume }) => listUndos(world, volume));
-  const common = first.findLast(({ id }) => others.every((undos) => undos.some((each) => each.id === id)));
-  return common === undefined ? null : { id: common.id, at: common.at };
+function showVolume(world: World, { volume }: Member): SetsShown["volumes"][number] {
+  const restorePlan = planRestore(world, volume);
+  return { volume, ...(restorePlan && { restorePlan }) };
+}
+
+export function showSnapshots(world: World, scope: Scope): SnapshotsShown {
+  const { members, leftOut } = listSnapshotMembers(world, scope);
+  const snapshots = listKnownSnapshots(world, members).map((known) => ({
+    name: known.name,
+    at: known.at,
+    volumes: [...known.backups.keys()],
+    obstacle: showObstacle(snapshotRefusal(world, scope, known)),
+  }));
+  return { volumes: members.map((member) => showVolume(world, member)), leftOut, snapshots };
 }

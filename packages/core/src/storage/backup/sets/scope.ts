@@ -25,6 +25,8 @@ export interface Member {
   readonly volume: string;
   /** The service of one of whose instances this is the own volume. Undefined for a volume of the application, and for a job's. */
   readonly owner?: { readonly service: string; readonly instances: number };
+  /** Only jobs write to it. */
+  readonly isOfJob?: true;
 }
 
 interface Membership {
@@ -36,10 +38,10 @@ interface Membership {
 }
 
 /** What the catalogs of a scope's members know of one set. */
-export interface KnownSet {
+export interface KnownSet<Part = Backup> {
   readonly id: string;
   readonly at: number;
-  readonly backups: ReadonlyMap<string, Backup>;
+  readonly backups: ReadonlyMap<string, Part>;
   /** The members that it should have a backup of, and has none. A set without such members is *whole*. */
   readonly missing: readonly string[];
   /** The services that had another number of instances then, with that number. */
@@ -52,17 +54,20 @@ export const membersMax = 200;
 export const servicesOf = (world: World, { application, service }: Scope): readonly Service[] =>
   world.by(services, "application", application).filter(({ id, row }) => !row.removing && id === (service ?? id));
 
-export function listMembers(world: World, scope: Scope): Membership {
+/** A snapshot needs no repository, so it also has the volumes that no backup policy covers. */
+export const listSnapshotMembers = (world: World, scope: Scope): Membership => listMembers(world, scope, hasFiles);
+
+export function listMembers(world: World, scope: Scope, takesPart = isCovered): Membership {
   const ofServices = servicesOf(world, scope).flatMap((service) =>
     world.by(workloads, "service", service.id).flatMap((workload) => volumesOfRelease(world, service, workload)),
   );
   const jobs = scope.service === undefined ? world.by(workloads, "application", scope.application) : [];
-  const all = [...ofServices, ...jobs.flatMap(volumesOfJob)];
-  const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
   const idsOfServices = new Set(ofServices.map(({ volume }) => volume));
-  const isUnfilled = ({ volume }: Member): boolean => !idsOfServices.has(volume) && world.get(volumes, volume)?.row.used !== true;
+  const all = [...ofServices, ...jobs.flatMap(volumesOfJob).filter(({ volume }) => !idsOfServices.has(volume))];
+  const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
+  const isUnfilled = ({ volume, isOfJob }: Member): boolean => isOfJob === true && world.get(volumes, volume)?.row.used !== true;
   const { covered = [], others = [] } = Object.groupBy(distinct, ({ volume }) =>
-    isCovered(world, volume) ? "covered" : "others",
+    takesPart(world, volume) ? "covered" : "others",
   );
   return {
     members: covered.filter((member) => !isUnfilled(member)),
@@ -84,11 +89,15 @@ function volumesOfRelease(world: World, service: Service, { id, row }: Workload)
 
 function volumesOfJob({ id, row }: Workload): readonly Member[] {
   if (isRemoved(row.wanted)) return [];
-  return row.spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry) }));
+  return row.spec.template.volumes.flatMap((entry) =>
+    isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry), isOfJob: true },
+  );
 }
 
+const hasFiles = (world: World, volume: string): boolean => specOfVolume(world, volume)?.template.kind !== "vm";
+
 export function isCovered(world: World, volume: string): boolean {
-  if (specOfVolume(world, volume)?.template.kind === "vm") return false;
+  if (!hasFiles(world, volume)) return false;
   const policy = resolveBackupPolicy(world, volume);
   return policy.repository !== undefined && policy.volumes?.includes(declarationOf(world, volume)?.name ?? "") !== false;
 }
@@ -102,16 +111,25 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
 
 /** Oldest first. A set is whole also without the `unfilled` volumes. */
 export function listKnownSets(world: World, members: readonly Member[], unfilled: readonly Member[] = []): readonly KnownSet[] {
-  const labelled = [...members, ...unfilled].flatMap((member) => {
-    const { location, backups, foreign = [] } = catalogOf(world, member.volume);
-    const isPresentRepository = location === resolveBackupPolicy(world, member.volume).repository?.location;
-    return isPresentRepository
-      ? [...foreign, ...backups].flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set }))
-      : [];
+  return assembleSets(members, unfilled, (volume) => {
+    const { location, backups, foreign = [] } = catalogOf(world, volume);
+    const isPresentRepository = location === resolveBackupPolicy(world, volume).repository?.location;
+    return isPresentRepository ? [...foreign, ...backups] : [];
   });
+}
+
+/** `listParts` gives a volume's backups, or its snapshots. */
+export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
+  members: readonly Member[],
+  unfilled: readonly Member[],
+  listParts: (volume: string) => readonly Part[],
+): readonly KnownSet<Part>[] {
+  const labelled = [...members, ...unfilled].flatMap((member) =>
+    listParts(member.volume).flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set })),
+  );
   const sets = Array.from(
     Map.groupBy(labelled, ({ id }) => id),
-    ([id, parts]): KnownSet => {
+    ([id, parts]): KnownSet<Part> => {
       const backups = new Map(parts.map(({ member, backup }) => [member.volume, backup]));
       const resized = new Map(
         parts.flatMap(({ member: { owner }, instances }) =>

@@ -6,6 +6,7 @@ import { JobShown, RestorePlan } from "../shapes.ts";
 
 const Text = Schema.String;
 const Obstacle = Schema.NullOr(Schema.Struct({ message: Text, hint: Text }));
+const PlannedVolumes = Schema.Array(Schema.Struct({ volume: Text, restorePlan: Schema.optionalKey(RestorePlan) }));
 
 export const SetShown = named(
   "ApplicationBackup",
@@ -31,15 +32,15 @@ export const SetsShown = named(
   "ApplicationBackups",
   Schema.Struct({
     /** Those that a backup takes, each with what a restore would replace. */
-    volumes: Schema.Array(Schema.Struct({ volume: Text, restorePlan: Schema.optionalKey(RestorePlan) })),
+    volumes: PlannedVolumes,
     /** The volumes of jobs that have not run in this cluster. A restore fills those that its backup is known to have. */
     unfilled: Schema.optionalKey(Schema.Array(Text)),
     /** The volumes that no backup policy covers, and the disks of machines. */
     leftOut: Schema.Array(Text),
     /** Oldest first. */
     backups: Schema.Array(SetShown),
-    /** The last restore whose replaced data all volumes still have. */
-    undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count })),
+    /** The last restore whose replaced data all `volumes` still have. An undo leaves the others as they are. */
+    undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count, volumes: Schema.optionalKey(Schema.Array(Text)) })),
     /** The jobs of a restore that is under way, or has failed part-way. Their instances do not start. */
     restoring: Schema.Array(JobShown),
     /** Why nothing can be restored now. */
@@ -47,3 +48,16 @@ export const SetsShown = named(
   }),
 );
 export type SetsShown = typeof SetsShown.Type;
+
+export const SnapshotsShown = named(
+  "ApplicationSnapshots",
+  Schema.Struct({
+    /** Those that a snapshot takes, each with what a restore would replace. */
+    volumes: PlannedVolumes,
+    /** The disks of machines. */
+    leftOut: Schema.Array(Text),
+    /** Oldest first. `obstacle` says why one cannot be restored as things are. */
+    snapshots: Schema.Array(Schema.Struct({ name: Text, at: Count, volumes: Schema.Array(Text), obstacle: Obstacle })),
+  }),
+);
+export type SnapshotsShown = typeof SnapshotsShown.Type;

@@ -29,13 +29,19 @@ const lastArgumentsScript = embed(import.meta.url, "./last-arguments.sh");
 export const withLastArguments = (...all: readonly string[]) => [lastArgumentsScript, all.map(octal).join(" ")] as const;
 
 /**
- * The entry at `path` itself, unless that is the top, and then what a folder holds. restic's JSON replaces each byte that is no UTF-8, and
+ * The entry at each path itself, unless that is the top, and then what a folder holds. restic's JSON replaces each byte that is no UTF-8, and
  * its plain list has the bytes but cannot tell a newline in a name from the end of one. Both have the same order. So from the first such
  * name on, the plain list is read alongside.
  */
-export async function* listEntries(restic: Restic, id: string, path: string, isRecursive: boolean): AsyncGenerator<Entry> {
+export async function* listEntries(
+  restic: Restic,
+  id: string,
+  paths: readonly string[],
+  isRecursive: boolean,
+): AsyncGenerator<Entry> {
   const words = ["ls", "--no-lock", "--quiet", ...(isRecursive ? ["--recursive"] : [])];
-  const list = (more: readonly string[]) => linesOf(restic.output([...words, ...more, id], withLastArguments(`/${path}`)));
+  const list = (more: readonly string[]) =>
+    linesOf(restic.output([...words, ...more, id], withLastArguments(...paths.map((path) => `/${path}`))));
   const plain = list([]);
   let linesToSkip = 0;
   try {
@@ -63,10 +69,15 @@ export async function* listEntries(restic: Restic, id: string, path: string, isR
   }
 }
 
-/** Undefined if the backup lacks the path. */
-export async function findEntry(restic: Restic, id: string, path: string): Promise<Entry | undefined> {
-  for await (const entry of listEntries(restic, id, path, false)) if (entry.path === path) return entry;
-  return undefined;
+/** By path, those that the backup has. */
+export async function findEntries(restic: Restic, id: string, paths: readonly string[]): Promise<ReadonlyMap<string, Entry>> {
+  const wanted = new Set(paths);
+  const found = new Map<string, Entry>();
+  for await (const entry of listEntries(restic, id, paths, false)) {
+    if (wanted.has(entry.path)) found.set(entry.path, entry);
+    if (found.size === wanted.size) break;
+  }
+  return found;
 }
 
 const asciiOf = (text: string): string => text.replaceAll(/[^ -~]/g, "");

@@ -54,8 +54,6 @@ export async function backUp(job: Job): Promise<void> {
 
 /** The set's other jobs are ordered only when this one can no longer be making the repository. */
 async function prepareForSet(job: Job, restic: Restic): Promise<void> {
-  if (job.order.set?.passed !== undefined)
-    throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
   if (job.order.mayInit) await withRepository(job, restic, async () => void (await restic.list("--tag", `job=${job.id}`)));
 }
 
@@ -177,10 +175,10 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     `consistency=${consistency}`,
     ...ownerTags(job.order),
     ...setTags(set, fullName),
+    ...(await packSecrets(job, restic)),
   ].flatMap((tag) => ["--tag", tag]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.
   const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
-  const secrets = await packSecrets(job, restic);
   let summary = parseMessage("");
   const onLine = (line: string): void => {
     const message = parseMessage(line);
@@ -195,7 +193,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   }
   job.say({ step: "backing up" });
   await restic
-    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...secrets, ...options, ...words], {
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...options, ...words], {
       through,
       onLine,
       onErrorLine: omissions.take,

@@ -38,6 +38,7 @@ import { restorePaths } from "./restore-paths.ts";
 import { empty, restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { resolveSecret } from "./secrets.ts";
+import { snapshotInStep } from "./set-snapshot.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
 
@@ -221,6 +222,7 @@ export class JobRunner {
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(ports.folder.path, "restic-cache"),
           signal: own,
+          cluster: order.cluster,
           deadHosts: () => this.#order.deadHosts ?? [],
           onLocked: (host) =>
             this.#reportProgress({ step: `waiting for a lock of ${host}; if it is dead: restic unlock --remove-all` }),
@@ -334,10 +336,10 @@ async function carryOutOnMachine(job: Job): Promise<void> {
 }
 
 async function carryOut(job: Job): Promise<void> {
-  const { task, volume } = job.order;
+  const { task, volume, set } = job.order;
   switch (task.kind) {
     case "snapshot":
-      return snapshot(job, task.name);
+      return set === undefined ? snapshot(job, task.name) : snapshotInStep(job, task.name ?? set.id);
     case "remove-snapshot":
       return (await job.driver()).deleteSnapshot(volume, task.name);
     case "rollback":

@@ -4,7 +4,7 @@ import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@ae
 import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job/limits";
 import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { findEntry, listEntries, withLastArguments, type Entry } from "./backup-files.ts";
+import { findEntries, listEntries, withLastArguments, type Entry } from "./backup-files.ts";
 import { excludedIn, LeftOut, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
 import type { Job } from "./job.ts";
 import type { Reader } from "./reader.ts";
@@ -76,7 +76,7 @@ const lineOf = (file: BackupFile): string => `${JSON.stringify(file)}\n`;
 async function* listing(restic: Restic, source: Source, path: string, isRecursive: boolean): AsyncGenerator<string> {
   let isFound = path === "";
   // The backup of an empty volume holds a placeholder.
-  for await (const entry of source.tags.has("empty") ? [] : listEntries(restic, source.id, path, isRecursive)) {
+  for await (const entry of source.tags.has("empty") ? [] : listEntries(restic, source.id, [path], isRecursive)) {
     isFound = true;
     if (entry.path !== path || entry.type !== "folder") yield lineOf(describe(entry));
   }
@@ -100,7 +100,7 @@ const describe = ({ path, type, bytes, mode, modifiedAt }: Entry): BackupFile =>
 async function* archive(restic: Restic, source: Source, path: string): AsyncGenerator<Buffer> {
   const top: Entry = { path, type: "folder", bytes: 0, mode: 0o700, modifiedAt: 0 };
   const isEmpty = source.tags.has("empty");
-  const found = path === "" || isEmpty ? undefined : await findEntry(restic, source.id, path);
+  const found = path === "" || isEmpty ? undefined : (await findEntries(restic, source.id, [path])).get(path);
   const entry = path === "" ? top : found;
   if (entry === undefined) throw notInBackup(source, path);
   if (entry.type !== "file" && entry.type !== "folder")

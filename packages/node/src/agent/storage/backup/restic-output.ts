@@ -95,6 +95,10 @@ const bucketMissing = /^Stat\(<config\/>\).*specified bucket does not exist/im;
 /** Whether this line shows that retries are useless. From 0.17 on, restic would retry for 15 minutes after these answers. */
 export const isHopeless = (line: string): boolean => keysRefused.test(line) || bucketMissing.test(line);
 
+/** Whether restic has listed a file, and another job has removed it since. Before 0.17, restic retries for about 40 s (its issue 1523). */
+export const isVanished = (line: string): boolean =>
+  /^Load\(<(?:lock|snapshot|index)\/.* retrying after .*(?:no such file or directory|does not exist)/.test(line);
+
 const remedies: readonly (readonly [RegExp, string])[] = [
   [keysRefused, "the server refuses `access_key` or `secret_key`"],
   [/Host key verification failed/, "the server's key is not `host_key`"],

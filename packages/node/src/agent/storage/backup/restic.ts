@@ -13,7 +13,17 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainMissingProgram } from "../../workloads/runtime/missing-program.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 import { writeSparse } from "./holes.ts";
-import { faultIn, isHopeless, isLocked, isMissing, lockHolderIn, parseMessage, storedIn, type Stored } from "./restic-output.ts";
+import {
+  faultIn,
+  isHopeless,
+  isLocked,
+  isMissing,
+  lockHolderIn,
+  parseMessage,
+  storedIn,
+  type Stored,
+  isVanished,
+} from "./restic-output.ts";
 
 export interface ResticSetting {
   readonly repository: Repository;
@@ -25,6 +35,8 @@ export interface ResticSetting {
   readonly signal: AbortSignal;
   /** Called while restic waits for another user's lock on the repository. `host` is the name of that user's host. */
   readonly onLocked: (host: string) => void;
+  /** The id in the tags of this cluster's backups. */
+  readonly cluster?: string;
   /** The hosts that are proven to be off by now. */
   readonly deadHosts?: () => readonly DeadHost[];
 }
@@ -71,6 +83,10 @@ export const timeText = (at: number): string => new Date(at).toISOString().repla
 
 /** restic takes another computer's lock for stale after 30 minutes. */
 const lockedMsMax = 45 * 60_000;
+/** A living restic renews its lock every five minutes. */
+const renewedMs = 7 * 60_000;
+/** After so many new beginnings, a file that is missing is taken for lost, and restic is left to report that. */
+const vanishedMax = 5;
 const retryMs = 250;
 const retryMsMax = 15_000;
 const killMs = 5_000;
@@ -142,7 +158,10 @@ export class Restic {
     }
   }
 
-  /** A lock from after the fence is that of a living host with the same name, as in another cluster that shares the repository. */
+  /**
+   * A living host of another cluster may have the dead host's name. So each lock of that name must be from before the fence, and must have
+   * missed its renewal. An exclusive lock need not have, if all backups are this cluster's: nobody else has a reason to prune.
+   */
   async #unlockDeadHosts(): Promise<void> {
     const hosts = this.#setting.deadHosts?.() ?? [];
     if (hosts.length === 0) return;
@@ -151,9 +170,17 @@ export class Restic {
     for (const id of listing.match(/^[0-9a-f]{64}$/gm) ?? [])
       locks.push(parseMessage(await this.#once(["cat", "lock", id, "--no-lock", "--quiet"], {})));
     for (const { name, offAt } of hosts) {
-      const times = locks.filter((lock) => lock["hostname"] === name).map((lock) => Date.parse(String(lock["time"])));
-      if (times.length > 0 && times.every((time) => time <= offAt)) await this.#once(["unlock"], { through: asHost(name) });
+      const named = locks.filter((lock) => lock["hostname"] === name);
+      const newestAt = Math.max(...named.map((lock) => Date.parse(String(lock["time"]))));
+      if (named.length === 0 || !(newestAt <= offAt)) continue;
+      const isExclusive = named.every((lock) => lock["exclusive"] === true);
+      const isDead = Date.now() - newestAt > renewedMs || (isExclusive && (await this.#hasOnlyOwnBackups()));
+      if (isDead) await this.#once(["unlock"], { through: asHost(name) });
     }
+  }
+
+  async #hasOnlyOwnBackups(): Promise<boolean> {
+    return (await this.list()).every(({ tags }) => tags.get("cluster") === this.#setting.cluster);
   }
 
   /**
@@ -237,8 +264,23 @@ export class Restic {
     );
   }
 
-  /** Runs restic once. It is ended by SIGINT, on which it removes its lock; setpriv has it get that signal also when the agent dies. */
-  async #once(words: readonly string[], { through, into, onOutput, onLine, onErrorLine, onStart }: Call): Promise<string> {
+  /** Waits for no lock. It begins again if a file vanishes while restic opens the repository, which is before restic prints or changes anything. */
+  async #once(words: readonly string[], call: Call): Promise<string> {
+    for (let tries = 0; tries < vanishedMax; tries++) {
+      try {
+        return await this.#spawn(words, call, (line) => isHopeless(line) || isVanished(line));
+      } catch (error) {
+        if (!fatalOf(error).split("\n").some(isVanished)) throw error;
+      }
+      // restic leaves its own lock behind if it is ended while it looks for those of others.
+      if (words[0] !== "unlock" && !words.includes("--no-lock")) await this.#once(["unlock"], {});
+    }
+    return this.#spawn(words, call, isHopeless);
+  }
+
+  /** restic is ended by SIGINT, on which it removes its lock; setpriv has it get that signal also when the agent dies. */
+  async #spawn(words: readonly string[], call: Call, isUselessRetry: (line: string) => boolean): Promise<string> {
+    const { through, into, onOutput, onLine, onErrorLine, onStart } = call;
     const { signal } = this.#setting;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
@@ -254,9 +296,9 @@ export class Restic {
       setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
     };
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
-    // End restic when S3 refuses the keys or lacks the bucket, which it would retry for 15 minutes. `init` is left to run.
+    // `init` is left to run, because it makes the bucket that is missing.
     createInterface({ input: child.stderr }).on("line", (line) =>
-      words[0] !== "init" && isHopeless(line) && !child.killed ? end() : onErrorLine?.(line),
+      words[0] !== "init" && isUselessRetry(line) && !child.killed ? end() : onErrorLine?.(line),
     );
     const written = into === undefined ? null : writeSparse(child.stdout, into);
     if (onOutput) onOutput(child.stdout);
@@ -270,7 +312,7 @@ export class Restic {
     ).finally(() => listener[Symbol.dispose]());
     signal.throwIfAborted();
     const writeFault = (await written) ?? "";
-    if (code === 0 && writeFault === "") return printed;
+    if (code === 0 && !child.killed && writeFault === "") return printed;
     throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors + writeFault, this.#secrets);
   }
 

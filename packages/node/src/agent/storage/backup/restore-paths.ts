@@ -8,7 +8,7 @@ import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/interna
 import { databaseHeaderBytes, listJournalEndings } from "@aether/core/internal/storage/job/journal-files";
 import { noData } from "../drivers/content.ts";
 import { copyTree, removeFolder } from "../drivers/folder-content.ts";
-import { findEntry, withLastArguments } from "./backup-files.ts";
+import { findEntries, withLastArguments } from "./backup-files.ts";
 import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import type { Job } from "./job.ts";
@@ -56,11 +56,13 @@ const pathsOf = ({ path, endings }: Item): readonly string[] => [path, ...ending
 
 /** Leaves out each path that comes with another. In sorted order a folder is before its files, and a database before its journals. */
 async function findItems(job: Job, restic: Restic, source: Source, written: readonly string[]): Promise<readonly Item[]> {
+  const paths = written.map((each) => parseBackupPath(each) ?? "").toSorted();
+  if (paths.includes("")) throw new Error("the path must lie below the top of the volume");
+  const entries = source.tags.has("empty") ? undefined : await findEntries(restic, source.id, paths);
   const items: Item[] = [];
-  for (const path of written.map((each) => parseBackupPath(each) ?? "").toSorted()) {
-    if (path === "") throw new Error("the path must lie below the top of the volume");
+  for (const path of paths) {
     if (items.some((item) => pathsOf(item).includes(path) || isBelow(path, item.path))) continue;
-    const entry = source.tags.has("empty") ? undefined : await findEntry(restic, source.id, path);
+    const entry = entries?.get(path);
     if (entry === undefined) {
       const { message } = notInBackup(source, path);
       throw new Error(`${message}; see: aether volume backup show ${job.order.volume} --backup ${source.id.slice(0, 8)}`);

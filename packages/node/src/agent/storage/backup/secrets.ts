@@ -1,5 +1,6 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { unreadableSecretFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { isOutage, type FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
@@ -20,15 +21,21 @@ export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: S
   const [reference] = referencesIn([text], tenant);
   if (reference === undefined || fetchSecrets === undefined || hasSecretFile(dataDir, reference))
     return withSecrets(text, tenant, secretsIn(dataDir));
-  const value = await askMembers(() => fetchSecrets([referenceText(reference)]), signal, unreadableSecretFault(text));
+  const [answer] = await askMembers(() => fetchSecrets([referenceText(reference)]), signal);
+  const value = requireValue(answer, unreadableSecretFault(text));
   return withSecrets(text, tenant, () => value);
 }
 
-/** The answer to a question about one secret. `failure` begins the message of the error. */
-export async function askMembers(ask: () => ReturnType<FetchSecrets>, signal: AbortSignal, failure: string): Promise<Buffer> {
+/** Asks again while an answer tells of an outage. */
+export async function askMembers(ask: () => ReturnType<FetchSecrets>, signal: AbortSignal): Promise<readonly FetchedSecret[]> {
   for (const until = performance.now() + outageMs; ; await sleep(retryMs, undefined, { signal })) {
-    const [answer = { fault: "no answer", isOutage: true }] = await ask();
-    if ("value" in answer) return Buffer.from(answer.value, "base64");
-    if (!isOutage(answer) || performance.now() > until) throw new Error(`${failure}: ${answer.fault}`);
+    const answers = await ask();
+    if (!answers.some(isOutage) || performance.now() > until) return answers;
   }
+}
+
+/** `failure` begins the message of the error. */
+export function requireValue(answer: FetchedSecret | undefined, failure: string): Buffer {
+  if (answer !== undefined && "value" in answer) return Buffer.from(answer.value, "base64");
+  throw new Error(`${failure}: ${answer?.fault ?? "no answer"}`);
 }

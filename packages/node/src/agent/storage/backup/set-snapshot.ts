@@ -5,6 +5,7 @@
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { FolderContent } from "../drivers/folder-content.ts";
 import { hasNewWriter, whilePaused, type Writer } from "../replication/pause.ts";
+import { refuseIfLow } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
 import type { Job } from "./job.ts";
 import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
@@ -16,7 +17,21 @@ type Work = (pauseEnded: AbortSignal) => Promise<void>;
 /** The pauses that jobs of sets hold, by set and pid. Each resolves when its task is paused. */
 const pauses = new Map<string, Promise<AbortSignal>>();
 
+/** This volume's part of an application's snapshot. If the set breaks, the part is deleted, because no catalog would list it. */
+export async function snapshotInStep(job: Job, name: string): Promise<void> {
+  const driver = await job.driver();
+  try {
+    await job.withRoom(() => refuseIfLow(driver, job.order));
+    job.outcome.snapshot = { name, consistency: await takeSnapshotInStep(job, name) };
+  } catch (error) {
+    await driver.deleteSnapshot(job.order.volume, name);
+    throw error;
+  }
+}
+
 export async function takeSnapshotInStep(job: Job, name: string): Promise<Consistency> {
+  if (job.order.set?.passed !== undefined)
+    throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
   const driver = await job.driver();
   const { volume } = job.order;
   const isCopied = driver instanceof FolderContent;

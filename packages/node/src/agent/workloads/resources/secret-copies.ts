@@ -2,19 +2,17 @@
  * The encrypted copy of a task's secrets. It is on disk for a task with `stay`, which starts without the members, and otherwise in memory until
  * the next boot (docs/internals/workloads/runtimes.md).
  */
-import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { hkdfSync } from "node:crypto";
 import { join } from "node:path";
 import { writeAtomically } from "@aether/system/internal/durable-file";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentFolder } from "../../folder.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
+import { sealJson, unsealJson } from "./sealed-json.ts";
 
 export type Copy = ReadonlyMap<string, string>;
 
-const algorithm = "aes-256-gcm";
-const nonceBytes = 12;
-const tagBytes = 16;
 const fileOf = (id: string): string => join("tasks", id, "sealed.json");
 
 export class SecretCopies {
@@ -51,18 +49,10 @@ const deriveKey = (agentKey: string, owner: string): Buffer =>
   Buffer.from(hkdfSync("sha256", agentKey, "aether-sealed-secrets", owner, 32));
 
 function seal(agentKey: string, owner: string, copy: Copy): string {
-  const nonce = randomBytes(nonceBytes);
-  const cipher = createCipheriv(algorithm, deriveKey(agentKey, owner), nonce);
-  return Buffer.concat([nonce, cipher.update(JSON.stringify([...copy])), cipher.final(), cipher.getAuthTag()]).toString("base64");
+  return sealJson(deriveKey(agentKey, owner), [...copy]).toString("base64");
 }
 
 function unseal(agentKey: string, owner: string, sealed: string | null): Copy {
   if (sealed === null || sealed === "") return new Map();
-  const bytes = Buffer.from(sealed, "base64");
-  const decipher = createDecipheriv(algorithm, deriveKey(agentKey, owner), bytes.subarray(0, nonceBytes), {
-    authTagLength: tagBytes,
-  });
-  decipher.setAuthTag(bytes.subarray(-tagBytes));
-  const plain = Buffer.concat([decipher.update(bytes.subarray(nonceBytes, -tagBytes)), decipher.final()]);
-  return new Map(JSON.parse(plain.toString()) as [string, string][]);
+  return new Map(unsealJson(deriveKey(agentKey, owner), Buffer.from(sealed, "base64")) as [string, string][]);
 }

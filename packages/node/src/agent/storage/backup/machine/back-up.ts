@@ -8,6 +8,7 @@ import { listFolder } from "@aether/system/internal/durable-file";
 import { removeFolder } from "../../drivers/folder-content.ts";
 import { makeRepository, refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
+import { packSecrets } from "../generated-secrets.ts";
 import { hostOf, type Job } from "../job.ts";
 import { diskTag, machineOf } from "../machine-tags.ts";
 import type { Stored } from "../restic-output.ts";
@@ -97,6 +98,7 @@ async function attempt(job: Job, restic: Restic, parent: Parent | undefined): Pr
   const tree = new BackupTree(join(scratch, "tree"), parent?.files ?? []);
   const upload = new Upload(job, restic, tree, parent?.id);
   const span = { since: parent?.moment, until: randomBytes(8).toString("hex") };
+  const secretTags = await packSecrets(job, restic);
   await mkdir(tree.folder, { recursive: true, mode: 0o700 });
   try {
     const captures: VmCapture[] = [];
@@ -112,7 +114,7 @@ async function attempt(job: Job, restic: Restic, parent: Parent | undefined): Pr
     const [capture = { consistency: "crash", pauseMs: 0 }] = captures;
     const consistency = consistencies[capture.consistency];
     const diskTags = listNamedVolumes(job).map(({ volume }, at) => `${diskTag(at)}=${volume}`);
-    const backup = await upload.finish([`consistency=${consistency}`, `moment=${span.until}`, ...diskTags]);
+    const backup = await upload.finish([`consistency=${consistency}`, `moment=${span.until}`, ...diskTags, ...secretTags]);
     job.outcome.backup = { ...backup, consistency };
     job.outcome.capture = capture;
   } finally {

@@ -4,6 +4,7 @@
  */
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { refuseForeignData } from "../../drivers/data-notes.ts";
+import { unpackSecrets } from "../generated-secrets.ts";
 import type { Job } from "../job.ts";
 import { keepReplacedData } from "../replaced-data.ts";
 import { findBackup } from "../restore.ts";
@@ -15,7 +16,7 @@ import { countChunks, readManifest, restoreDisk } from "./restore-disks.ts";
 export async function restoreMachine(job: Job, from: string, named: string): Promise<void> {
   const { tenant, node } = job.order;
   const restic = await job.restic();
-  const { id: backup } = await findBackup(job, restic, from, named);
+  const { id: backup, tags } = await findBackup(job, restic, from, named);
   const manifest = await readManifest({ restic, backup });
   const volumes = listNamedVolumes(job).map((volume) => ({ ...volume, stored: findStored(manifest.disks, volume) }));
   const onChunk = countChunks(
@@ -47,6 +48,7 @@ export async function restoreMachine(job: Job, from: string, named: string): Pro
       await notes.set("began", null);
     };
   await together(volumes.map(stage), async () => {
+    await unpackSecrets(job, { tags });
     await job.awaitSwap();
     for (const volume of volumes) {
       await keepReplacedData(job, volume);

@@ -1,0 +1,76 @@
+/** The snapshots of an application: one of the same name on each volume. They are taken and restored in the steps of advance.ts. */
+import { agentSupports } from "../../../cluster/agent/state.ts";
+import { supports } from "../../../cluster/cluster/state.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../../../kernel/command.ts";
+import { refuseFeature } from "../../../kernel/features.ts";
+import type { World } from "../../../kernel/world.ts";
+import type { Snapshot } from "../../job/shapes.ts";
+import { volumes } from "../../volume/state.ts";
+import { snapshotExcess } from "../snapshot-quota.ts";
+import { listSnapshots } from "../target.ts";
+import { RevertApplication, SnapshotApplication } from "./commands.ts";
+import { captureRefusal, nameOf, requestRestores, resizedRefusal, restoreRefusal, scopeOf, withMembers } from "./decide.ts";
+import { explainUnfit, requestJob, setIdOf } from "./jobs.ts";
+import { assembleSets, listSnapshotMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
+
+type SnapshotCommand = Omit<typeof SnapshotApplication.Type, "type">;
+type KnownSnapshot = KnownSet<Snapshot> & { readonly name: string };
+
+const chooseMembers = (world: World, command: SnapshotCommand) => listSnapshotMembers(world, scopeOf(command)).members;
+
+export const snapshotSetRules = [
+  SnapshotApplication.decidedBy(withMembers(decideSnapshot, chooseMembers)),
+  RevertApplication.decidedBy(withMembers(decideRevert, chooseMembers)),
+];
+
+/** Oldest first. */
+export function listKnownSnapshots(world: World, members: readonly Member[]): readonly KnownSnapshot[] {
+  const sets = assembleSets(members, [], (volume) => listSnapshots(world, volume));
+  return sets.map((set) => ({ ...set, name: [...set.backups.values()][0]?.name ?? "" }));
+}
+
+function decideSnapshot(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
+  if (!supports(world, "applicationSnapshots")) return refuseFeature("applicationSnapshots");
+  const name = nameOf(world, scopeOf(command));
+  const ids = members.map(({ volume }) => volume);
+  const unfit = explainUnfit(world, members) ?? explainOldAgent(world, ids) ?? snapshotExcess(world, ids[0] ?? "", false, ids);
+  if (unfit !== null)
+    return reject(
+      "conflict",
+      `no snapshot of ${name} can be taken: ${unfit}`,
+      "for one volume: aether volume snapshot create ID",
+    );
+  const task = { kind: "snapshot", name: command.snapshot } as const;
+  const refusal = captureRefusal(world, context, name, members, task);
+  if (refusal !== null) return refusal;
+  const id = setIdOf(context.bits);
+  const events = members.map((member) => requestJob(world, member, { id, inStep: true }, task, null));
+  return { events, answer: { id, jobs: events.map((event) => event.id) } };
+}
+
+function explainOldAgent(world: World, ids: readonly string[]): string | null {
+  const nodes = ids.flatMap((id) => world.get(volumes, id)?.row.node ?? []);
+  const old = nodes.find((node) => !agentSupports(world, node, "applicationSnapshots"));
+  return old === undefined ? null : `the agent of ${old} is older than 0.8.0`;
+}
+
+function decideRevert(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
+  const scope = scopeOf(command);
+  const name = nameOf(world, scope);
+  const known = listKnownSnapshots(world, members).find((each) => each.name === command.snapshot);
+  if (known === undefined)
+    return reject("not_found", `${name} has no snapshot ${command.snapshot}`, `see: aether app snapshot list ${name}`);
+  // The restore would wait for a silent node, and no instance could start meanwhile.
+  const unfit = explainUnfit(world, members);
+  if (unfit !== null) return reject("conflict", unfit, `for its backups: aether app backup list ${name}`);
+  const refusal = snapshotRefusal(world, scope, known) ?? restoreRefusal(world, scope, members);
+  return refusal ?? requestRestores(world, context, members, () => ({ kind: "rollback", name: known.name }));
+}
+
+/** Why this snapshot cannot be restored into the scope as it is now, or null. */
+export function snapshotRefusal(world: World, scope: Scope, known: KnownSnapshot): Rejection | null {
+  const [missing] = known.missing;
+  if (missing === undefined) return resizedRefusal(world, known, `snapshot ${known.name}`);
+  const hint = `choose a whole one, or name a service: aether app snapshot list ${nameOf(world, scope)}`;
+  return reject("conflict", `snapshot ${known.name} lacks ${missing}`, hint);
+}

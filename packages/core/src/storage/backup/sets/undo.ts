@@ -1,0 +1,29 @@
+/** Which restore of an application can be undone, and on which volumes. The ids of all jobs of one restore end in the restore's id. */
+import type { World } from "../../../kernel/world.ts";
+import { volumeJobs } from "../../job/state.ts";
+import { listUndos } from "../set-aside.ts";
+import { isCovered, type Member } from "./scope.ts";
+import type { SetsShown } from "./shapes.ts";
+
+export function findUndo(world: World, members: readonly Member[]): SetsShown["undo"] {
+  const undos = new Map(members.flatMap(({ volume }) => listUndos(world, volume).map((undo) => [undo.id, undo] as const)));
+  for (const { id, at } of [...undos.values()].toSorted((a, b) => b.at - a.at)) {
+    const volumes = listUndoMembers(world, members, id).map(({ volume }) => volume);
+    if (volumes.every((volume) => canUndo(world, volume, id))) return { id, at, volumes };
+  }
+  return null;
+}
+
+/** The volumes that must go back together. */
+export function listUndoMembers(world: World, members: readonly Member[], restore: string): readonly Member[] {
+  return members.filter(({ volume, isOfJob }) => {
+    if (canUndo(world, volume, restore)) return true;
+    // A job's volume may have got its first data from the restore, or after it.
+    if (isOfJob === true) return false;
+    // Only the restore of a snapshot changes a volume without backups.
+    return isCovered(world, volume) || world.get(volumeJobs, `${volume}.${restore}`) !== undefined;
+  });
+}
+
+const canUndo = (world: World, volume: string, restore: string): boolean =>
+  listUndos(world, volume).some(({ id }) => id === restore);
