@@ -12,6 +12,7 @@ import { otlpHandlers } from "./metrics/otlp-handlers.ts";
 import { MetricsService } from "./metrics/service.ts";
 import { readinessHandler } from "./metrics/status-handlers.ts";
 import { startWatching, watchingHandlers } from "./watching.ts";
+import { causeController } from "./why/cause-controller.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
 
 interface Needs extends ClusterServices {
@@ -47,7 +48,11 @@ export const monitoringModule = defineModule({
     return {
       // Controllers ask agents through the metrics, which time the auctions.
       gives: { sight: observer, watching, metrics, askAgents: metrics.bidding.measured((question) => agents.ask(question)) },
-      controllers: [...alerts, metrics.controller],
+      controllers: [
+        ...alerts,
+        metrics.controller,
+        causeController(s.store, (service, lastMs) => watching.telemetry.ownTraffic(service, lastMs)),
+      ],
       stop: () => watching.stop(),
     };
   },

@@ -7,7 +7,7 @@ import type { Paint } from "../../base/terminal/shell.ts";
 
 /** Times are UTC. Those of today have no date. */
 export function formatWhy(why: Why, paint: Paint, now = Date.now()): readonly string[] {
-  const { chain, cause, undo, next, coincidences, others, readFrom } = why;
+  const { chain, cause, certainty, note, undo, next, coincidences, others, readFrom } = why;
   const timeText = (at: number): string => momentText(at).replace(`${momentText(now).slice(0, 10)} `, "");
   const stamp = ({ at, index, relation }: Link): string => {
     if (at === null || relation === "by") return "";
@@ -24,9 +24,13 @@ export function formatWhy(why: Why, paint: Paint, now = Date.now()): readonly st
   return [
     ...chain.map((link) => line(link.relation === "symptom" ? "" : `  ${link.relation} `, link)),
     ...(cause === "unknown" ? [`  the cause is unknown: the log shows no change that explains it${unread}`] : []),
+    ...(certainty === "likely"
+      ? ["  the cause is likely, not proven: nothing else that came before the failure fits as well"]
+      : []),
     ...formatLastLines(why.lastLines ?? undefined),
     ...section(cause === "none" ? "in the last hour:" : "at about the same time, but not shown to be the cause:", coincidences),
     ...section("also:", others),
+    ...(note === undefined ? [] : [`note: ${printable(note)}`]),
     ...(undo === null ? [] : [`undo: ${printable(undo)}`]),
     ...(next === null ? [] : [`next: ${printable(next)}`]),
   ];

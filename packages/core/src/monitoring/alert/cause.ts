@@ -2,19 +2,20 @@
 import * as Schema from "effect/Schema";
 import { listOf, text } from "../../kernel/fields.ts";
 
+export const causeLimits = { links: 16, textChars: 400 };
+
 const Link = Schema.Struct({
   relation: Schema.Literals(["because", "by"]),
-  text: text(400),
+  text: text(causeLimits.textChars),
   thing: text(300),
   at: Schema.NullOr(Schema.Finite),
   index: Schema.NullOr(Schema.Finite),
 });
 
 export const Cause = Schema.Struct({
-  certainty: Schema.Literals(["proven", "likely"]),
+  /** `unknown`: the chain ends at a symptom. */
+  certainty: Schema.Literals(["proven", "likely", "unknown"]),
   /** From the finding to its root. */
-  chain: listOf(Link, 16),
-  /** The command that takes the change back. */
-  undo: Schema.NullOr(text(400)),
+  chain: listOf(Link, causeLimits.links),
 });
 export type Cause = typeof Cause.Type;

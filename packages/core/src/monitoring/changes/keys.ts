@@ -22,7 +22,8 @@ export const changedSpecKeys = (before: WorkloadSpec, after: WorkloadSpec): read
   changedTableKeys(tableOf(before), tableOf(after)).map(forReaders);
 
 export function changedReleaseKeys(before: Content, after: Content): readonly ChangedKey[] {
-  const routesOf = ({ routes }: Content) => ({
+  const routesOf = ({ routes, concurrency }: Content) => ({
+    concurrency,
     routes: Object.fromEntries(routes.map((route) => [routeText(route), route])),
   });
   // A release's own `replicas` means nothing.

@@ -30,12 +30,22 @@ export const InstanceSeries = named(
 );
 export type InstanceSeries = typeof InstanceSeries.Type;
 
-export const trafficColumns = ["requests", "errors", "p50Ms", "p95Ms"] as const;
+export const trafficColumns = ["requests", "errors", "p50Ms", "p95Ms", "clientErrors", "hung"] as const;
 
 /** Requests and errors are per second. A latency is the upper bound of its bucket, and null in a step without answers. */
 export const TrafficSeries = named(
   "TrafficSeries",
-  Schema.Struct({ service: Schema.String, ...steps, requests: Column, errors: Column, p50Ms: Column, p95Ms: Column }),
+  Schema.Struct({
+    service: Schema.String,
+    ...steps,
+    requests: Column,
+    errors: Column,
+    p50Ms: Column,
+    p95Ms: Column,
+    /** Answers with 4xx, and requests without an answer. A member of 0.7.0 gives neither. */
+    clientErrors: Schema.optionalKey(Column),
+    hung: Schema.optionalKey(Column),
+  }),
 );
 export type TrafficSeries = typeof TrafficSeries.Type;
 

@@ -1,25 +1,34 @@
-/** From an alert to the rules of its subject. Each alert takes only the rules that can have raised it: a drain does not explain a hot CPU. */
+/**
+ * From a finding to its cause. Each takes only the rules that can have raised it: a drain does not explain a hot CPU. One without rules of
+ * its own gets the general rule.
+ */
 import { services } from "../../delivery/application/state.ts";
 import { certificates } from "../../delivery/certificate/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import { serviceIdOf } from "../../network/status/refusals.ts";
+import { serviceIdOf, workloadsOf } from "../../network/status/refusals.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
+import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { AlertRaised } from "../alert/events.ts";
-import { ruleOf, subjectOf } from "../alert/names.ts";
-import type { Alert } from "../alert/state.ts";
+import { subjectOf } from "../alert/names.ts";
+import { alerts } from "../alert/state.ts";
+import { findingsOf } from "../finding/list.ts";
+import type { FindingShown } from "../finding/shapes.ts";
+import { maySeeThing } from "../finding/visibility.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
-import { because, firstOf, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
+import { because, firstOf, isMild, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
+import { explainSecretChange, listSecretChanges } from "./needs.ts";
+import { findCause } from "./suspects.ts";
 import { absenceRules, explainNetwork, fullDisk, silent, warned } from "./node-rules.ts";
 import { stoppedOperation } from "./operation-rules.ts";
-import { explainCertificate, noEntrance } from "./route-rules.ts";
+import { explainCertificate, failingEntrance, noEntrance } from "./route-rules.ts";
 import { explainService, explainTakenBack } from "./service-rules.ts";
 import { sourceRules } from "./source-rules.ts";
 import { absentNode, failedJob, fullVolume, lackingCopy } from "./volume-rules.ts";
-import { explainInstances } from "./workload-rules.ts";
+import { explainInstances, explainLongRun } from "./workload-rules.ts";
 
 const ofWorkload: Rule<string> = (id, inquiry) => {
   const workload = inquiry.world.get(workloads, id);
@@ -58,7 +67,10 @@ const causes: Readonly<Record<string, Rule<string>>> = {
   "workload-failing": ofWorkload,
   "workload-unplaced": ofWorkload,
   "vm-paused": ofWorkload,
-  "job-overdue": ofWorkload,
+  "job-overdue": (id, inquiry) => {
+    const workload = inquiry.world.get(workloads, id);
+    return workload && firstOf([explainInstances, explainLongRun], workload, inquiry);
+  },
   "deployment-failed": (id, inquiry) => {
     const deployment = inquiry.world.get(deployments, id);
     return deployment && explainTakenBack(deployment, inquiry);
@@ -68,7 +80,11 @@ const causes: Readonly<Record<string, Rule<string>>> = {
     return service && explainService(service, inquiry).find(({ links }) => links[0]?.thing === `deployment/${id}`);
   },
   "routes-unserved": (service, inquiry) =>
-    noEntrance({ service, routes: inquiry.world.get(routings, service)?.row.routing.routes ?? [] }, inquiry),
+    firstOf(
+      [noEntrance, failingEntrance],
+      { service, routes: inquiry.world.get(routings, service)?.row.routing.routes ?? [] },
+      inquiry,
+    ),
   "certificate-ending": (host, inquiry) => {
     const certificate = inquiry.world.get(certificates, host);
     return certificate && explainCertificate(certificate, inquiry);
@@ -92,12 +108,62 @@ const causes: Readonly<Record<string, Rule<string>>> = {
 
 export const explainedAlerts: readonly string[] = Object.keys(causes);
 
-/** Undefined once it is resolved. An overflow is explained by its first subject. */
-export function explainAlert({ id, row }: Alert, inquiry: Inquiry): Explanation | undefined {
-  if (row.resolved !== null) return undefined;
-  const [raised] = inquiry.history.of(`alert/${id}`, AlertRaised);
-  const symptom = link(`alert/${id}`, `alert ${id} fires: ${row.summary}`, raised ?? { at: row.since });
-  const name = inquiry.world.get(alertRuleTable, ruleOf(id))?.row.condition ?? ruleOf(id);
-  const cause = Object.hasOwn(causes, name) ? causes[name]?.(row.subjects[0] ?? subjectOf(id), inquiry) : undefined;
-  return cause === undefined ? unknown(symptom, `${row.next.when}: ${row.next.command}`) : because(symptom, cause);
+/** The findings of these things (NOUN/ID). A service or workload stands for its routes, releases and volumes too. */
+export function listFindingsOf(things: readonly string[], { world, conditions, caller, now }: Inquiry): readonly FindingShown[] {
+  const parts = things.flatMap((thing) => {
+    const [noun = "", id = ""] = thing.split(/\/(.*)/s);
+    if (noun === "node") return [thing, `agent/${id}`];
+    if (!["app-service", "routing", "workload"].includes(noun)) return thing;
+    const own = workloadsOf(world, id).flatMap((each) => [
+      `workload/${each.id}`,
+      ...volumesOfWorkload(world, each.id).map((volume) => `volume/${volume.id}`),
+    ]);
+    const hosts = world
+      .get(routings, id)
+      ?.row.routing.routes.flatMap((route) => ("host" in route ? `${certificates.name}/${route.host}` : []));
+    return [`app-service/${id}`, `routing/${id}`, ...own, ...(hosts ?? [])];
+  });
+  return [...new Set(parts)].flatMap((part) => {
+    const [noun = "", id = ""] = part.split(/\/(.*)/s);
+    return maySeeThing(world, caller, { noun, id }) ? findingsOf(world, conditions, { noun, id }, now) : [];
+  });
 }
+
+/** The limits by which an alert's rule decides, as NOUN/ID. */
+export const limitsOf = ({ id, rule }: Pick<FindingShown, "id" | "rule">): readonly string[] => [
+  `alert-rule/${rule}`,
+  `setting/${rule}_warning`,
+  `setting/${rule}_critical`,
+  `threshold/node:${subjectOf(id)}`,
+];
+
+export function explainFinding(finding: FindingShown, inquiry: Inquiry): Explanation {
+  const { id, state, summary, onset, remedies } = finding;
+  const [raised] = state === "firing" ? inquiry.history.of(`alert/${id}`, AlertRaised) : [];
+  const text = state === "firing" ? `alert ${id} fires: ${summary}` : summary;
+  const symptom = link(`alert/${id}`, text, raised?.at === onset ? raised : { at: onset });
+  const remedy = remedies.find(({ command }) => !command.startsWith("aether why "));
+  const next = remedy && `${remedy.when}: ${remedy.command}`;
+  const cause = findCauseOfFinding(finding, inquiry);
+  const gravity = finding.effect === "visitors" || finding.effect === "data" ? undefined : "partial";
+  if (cause === undefined) return { ...unknown(symptom, next), gravity };
+  return because(symptom, { ...cause, next: cause.next ?? next }, isMild(cause) ? "mild" : gravity);
+}
+
+/** An overflow is explained by its first subject. */
+function findCauseOfFinding(finding: FindingShown, inquiry: Inquiry): Explanation | undefined {
+  const { world, now } = inquiry;
+  const { id, rule, thing, origin, onset } = finding;
+  const name = world.get(alertRuleTable, rule)?.row.condition ?? rule;
+  const subject = world.get(alerts, id)?.row.subjects[0] ?? subjectOf(id);
+  if (Object.hasOwn(causes, name)) return causes[name]?.(subject, inquiry);
+  const [set] = origin.startsWith("secret/") ? listSecretChanges(inquiry, origin.slice("secret/".length)) : [];
+  if (set !== undefined) return explainSecretChange(inquiry, set);
+  const isOfService = thing?.noun === routings.name || thing?.noun === services.name;
+  const failure = isOfService ? inquiry.explainWork(subject) : undefined;
+  if (failure !== undefined && !isMild(failure)) return failure;
+  const things = [...(thing === null ? [] : [`${thing.noun}/${thing.id}`]), ...limitsOf(finding)];
+  return findCause(things, { at: onset ?? now, workedUntil: (onset ?? now) - noticedWithinMs }, [], inquiry);
+}
+
+const noticedWithinMs = 30_000;

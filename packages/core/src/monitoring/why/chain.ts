@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { GitCommitApplied, GitSourceRemoved, GitSourceRestored, GitSourceSet } from "../../sources/git-source/events.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import type { LastLinesShown } from "../../workloads/placement/failure.ts";
+import type { Conditions } from "../alert-rule/rules.ts";
 import type { TrafficSeries } from "../telemetry/routes.ts";
 import type { History, Logged } from "./history.ts";
 import type { Link } from "./shapes.ts";
@@ -13,24 +14,34 @@ import type { Link } from "./shapes.ts";
 export interface Inquiry {
   readonly world: World;
   readonly history: History;
+  readonly conditions: Conditions;
   readonly caller: Identity;
   /** Cluster time. */
   readonly now: number;
   /** What the entrances have counted for a service. It is not in the log. */
-  readonly trafficOf: (service: string) => Pick<TrafficSeries, "times" | "requests" | "errors"> | undefined;
+  readonly trafficOf: (
+    service: string,
+    lastMs: number,
+  ) => (Pick<TrafficSeries, "times" | "requests" | "errors"> & Partial<TrafficSeries>) | undefined;
   /** Why this service or workload fails. Undefined if it does not, or if the question came from its own rules. */
   readonly explainWork: (id: string) => Explanation | undefined;
 }
+
+/** So far back the rules read the entrances' counts. */
+export const countsMs = 3_600_000;
 
 export interface Explanation {
   /** From the symptom to the cause. */
   readonly links: readonly Link[];
   readonly cause: "change" | "fault" | "unknown";
+  /** One of its links is not proven. */
+  readonly isLikely?: boolean;
+  readonly note?: string | undefined;
   readonly undo?: string | undefined;
   readonly next?: string | undefined;
   readonly lastLines?: LastLinesShown | undefined;
-  /** `down`: nothing of it serves. `mild`: it serves as before, so a graver finding comes first. Default: in between. */
-  readonly gravity?: "down" | "mild" | undefined;
+  /** `down`: nothing of it serves. Then come the default, `partial` for what only some visitors notice, and `mild`: it serves as before. */
+  readonly gravity?: "down" | "partial" | "mild" | undefined;
   /** Possible causes that lost to this one. They are shown as coincidences. */
   readonly rivals?: readonly Link[];
 }
@@ -76,6 +87,28 @@ export function because(effect: Link, rest: Explanation, gravity?: Explanation["
   const dated = effect.at === null && behind !== undefined ? { ...effect, at: behind.at, index: behind.index } : effect;
   return { ...rest, links: [dated, ...rest.links], gravity };
 }
+
+/** An onset is known only roughly from counts, or follows an earlier failure without a gap. It is then dated from the change that explains it. */
+export function notBefore(effect: Link, cause: Explanation): Link {
+  const at = cause.cause === "change" ? (rootOf(cause)?.at ?? 0) : 0;
+  return at > (effect.at ?? Infinity) ? { ...effect, at, index: null } : effect;
+}
+
+/** Changes the text of the first link. */
+export const reword = (explanation: Explanation, wording: (text: string) => string): Explanation => ({
+  ...explanation,
+  links: explanation.links.map((each, at) => (at === 0 ? { ...each, text: wording(each.text) } : each)),
+});
+
+/** The doubt is in the text, so that a command of 0.7.0 does not print the link as proven. */
+export const likely = (explanation: Explanation): Explanation => ({
+  ...reword(explanation, (text) => `most likely ${text}`),
+  isLikely: true,
+});
+
+/** The change or fault at the end of a chain. */
+export const rootOf = ({ links }: Pick<Explanation, "links">): Link | undefined =>
+  links.findLast(({ relation }) => relation !== "by");
 
 export const fault = (last: Link, next?: string): Explanation => ({ links: [last], cause: "fault", next });
 

@@ -20,10 +20,12 @@ export interface DefinitionChange {
   /** Null if the log that was read does not reach back to it. */
   readonly index: number | null;
   readonly keys: readonly ChangedKey[];
+  /** There was no definition before it. */
+  readonly isFirst?: boolean;
   readonly explanation: Explanation;
 }
 
-const correctBlueprint = "correct the blueprint, and deploy it again";
+export const correctBlueprint = "correct the blueprint, and deploy it again";
 
 type Remedy = Pick<Explanation, "undo" | "next">;
 
@@ -79,8 +81,8 @@ export function describeDeclaration(
   );
   const origin = staging ?? declaration;
   if (index === workload.row.created) {
-    const first = change(inquiry, link(thing, `${name} was created, and has not worked yet`, declaration), origin);
-    return { index, keys: [], explanation: { next: "correct its file, and run it again", ...first } };
+    const first = change(inquiry, link(thing, `${name} was created`, declaration), origin);
+    return { index, keys: [], isFirst: true, explanation: { next: "correct its file, and run it again", ...first } };
   }
   const keys = earlier === undefined ? [] : changedSpecKeys(earlier.event.spec, event.spec);
   const text = keys.length === 0 ? `${name} was changed` : `a change of ${name} set ${formatKeys(keys)}`;
@@ -113,10 +115,15 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   const title = `release ${row.release.number} of ${name}`;
   const changed = keys.length === 0 ? `${title} was deployed` : `${title} changed ${formatKeys(keys)}`;
   const origin = request ?? { at: row.requestedAt, actor: { name: row.by } };
-  const last = link(`deployment/${id}`, before == null ? `${title} was deployed, and has not worked yet` : changed, origin);
+  const last = link(`deployment/${id}`, changed, origin);
   const hasNothingToUndo = before == null || isTakenBack(row.state);
   const { undo, next = correctBlueprint }: Remedy = hasNothingToUndo ? {} : chooseRollback(inquiry, { id, row }, before.number);
-  return { index: request?.index ?? null, keys, explanation: { next, ...change(inquiry, last, origin, undo) } };
+  return {
+    index: request?.index ?? null,
+    keys,
+    isFirst: before == null,
+    explanation: { next, ...change(inquiry, last, origin, undo) },
+  };
 }
 
 /** With only a service's name, `aether app rollback` and `aether app cancel` mean its newest deployment. */

@@ -11,13 +11,15 @@ import { splitEnding } from "../../workloads/names/words.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { ruleOf, subjectOf } from "../alert/names.ts";
+import { showFinding } from "../finding/list.ts";
+import type { FindingShown } from "../finding/shapes.ts";
 import { nodesOfAlert } from "../alert/of-node.ts";
 import { alerts, firingAlerts } from "../alert/state.ts";
-import { explainAlert, explainCommit, explainedAlerts } from "./alert-rules.ts";
+import { explainCommit, explainFinding, limitsOf, listFindingsOf } from "./alert-rules.ts";
 import { allOf, isMild, isTenant, link, type Explanation, type Inquiry } from "./chain.ts";
 import { listCoincidences } from "./coincidences.ts";
 import { explainInstance } from "./instance-rules.ts";
+import { withKeptCause } from "./kept-cause.ts";
 import { machineRules } from "./machine-rules.ts";
 import { explainRemoval } from "./needs.ts";
 import { nodeRules } from "./node-rules.ts";
@@ -26,6 +28,7 @@ import { explainService } from "./service-rules.ts";
 import type { Link, Why } from "./shapes.ts";
 import { sourceRules } from "./source-rules.ts";
 import { findSubject, type Subject, type SubjectKind } from "./subjects.ts";
+import { findCause } from "./suspects.ts";
 import { volumeRules } from "./volume-rules.ts";
 import { currentPlacements, explainWorkload } from "./workload-rules.ts";
 
@@ -36,6 +39,8 @@ interface Findings {
   readonly explanations: readonly Explanation[];
   /** What the subject consists of, as NOUN/ID. */
   readonly things: readonly string[];
+  /** Besides those of its things. */
+  readonly alerts?: readonly FindingShown[];
 }
 
 const othersMax = 8;
@@ -46,8 +51,23 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   const inquiry = withWork(given);
   const subject = findSubject(thing, inquiry);
   if ("rejected" in subject) return subject;
-  const { explanations, things } = findings[subject.kind](subject, inquiry);
-  const [first, ...rest] = mildLast(explanations);
+  const { explanations, things, alerts: more = [] } = findings[subject.kind](subject, inquiry);
+  const listed = [...(subject.kind === "alert" ? [] : listFindingsOf(things, inquiry)), ...more];
+  const [gravest, ...rest] = gravestFirst([...explanations, ...explainListed(listed, inquiry)]);
+  const first =
+    gravest &&
+    withKeptCause(
+      gravest,
+      [
+        ...listed,
+        ...listFindingsOf(
+          gravest.links.map((each) => each.thing),
+          inquiry,
+        ),
+      ],
+      inquiry,
+    );
+  const note = first === undefined ? describeLastChange(things, inquiry) : first.note;
   const chain = first?.links ?? [link(things[0] ?? "", describeHealth(subject, inquiry))];
   const isExplained = first !== undefined && first.cause !== "unknown";
   const nearby = listCoincidences([...things, ...chain.map((each) => each.thing)], chain, inquiry).slice(
@@ -55,15 +75,20 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
     isExplained ? coincidencesMax : undefined,
   );
   const rivals = (first?.rivals ?? []).filter((rival) => chain.every((each) => each.index !== rival.index));
-  const coincidences = [...rivals, ...nearby.filter((each) => rivals.every((rival) => rival.index !== each.index))];
+  const coincidences = [
+    ...rivals.map((rival) => nearby.find(({ index: entry }) => entry === rival.index) ?? rival),
+    ...nearby.filter((each) => rivals.every((rival) => rival.index !== each.index)),
+  ];
   // What ends in the same cause is no further finding.
-  const ends = new Set([chain.at(-1)?.index ?? chain.at(-1)?.text]);
+  const ends = new Set([gravest?.links.at(-1)?.index ?? gravest?.links.at(-1)?.text]);
   const others = rest.filter(({ links }) => ends.size < ends.add(links.at(-1)?.index ?? links.at(-1)?.text).size);
   const withRelation = (relation: Link["relation"]) => (each: Link) => ({ ...each, relation });
   return {
     index,
     subject: `${subject.kind}/${subject.name}`,
     cause: first?.cause ?? "none",
+    ...(isExplained && { certainty: first.isLikely === true ? "likely" : "proven" }),
+    ...(note !== undefined && { note }),
     chain: [...chain.slice(0, 1).map(withRelation("symptom")), ...chain.slice(1)],
     lastLines: first?.lastLines ?? null,
     undo: first?.undo ?? null,
@@ -74,9 +99,26 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   };
 }
 
+/** These hold during every ordinary start, until their rule's time has passed. The rules of instances tell a start from a failure. */
+const rulesOfStarts = new Set(["workload-failing", "workload-unplaced", "service-down", "volume-waits", "volume-degraded"]);
+
+const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): readonly Explanation[] =>
+  listed
+    .filter(({ state, rule }) => state === "firing" || !rulesOfStarts.has(rule))
+    .map((finding) => explainFinding(finding, inquiry));
+
+/** A program can give wrong answers with every check passing, and whoever asks may have seen one. */
+function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
+  const suspect = findCause(things, { at: inquiry.now, workedUntil: 0 }, [], inquiry);
+  if (suspect === undefined) return undefined;
+  const chain = suspect.links.map(({ relation, text }) => `${relation} ${text}`).join(", ");
+  return `if it misbehaves all the same, that is ${chain}${suspect.undo === undefined ? "" : `; to undo that: ${suspect.undo}`}`;
+}
+
 /** Of mild findings the newest comes first: a release that was taken back last week is not what the person is asking about. */
-const mildLast = (all: readonly Explanation[]): readonly Explanation[] => [
-  ...all.filter((each) => !isMild(each)),
+const gravestFirst = (all: readonly Explanation[]): readonly Explanation[] => [
+  ...all.filter(({ gravity }) => gravity === undefined || gravity === "down"),
+  ...all.filter(({ gravity }) => gravity === "partial"),
   ...all.filter(isMild).toSorted((a, b) => (b.links[0]?.at ?? 0) - (a.links[0]?.at ?? 0)),
 ];
 
@@ -88,7 +130,7 @@ function withWork(given: Omit<Inquiry, "explainWork">): Inquiry {
     explainWork(id) {
       if (known.has(id)) return known.get(id);
       known.set(id, undefined);
-      known.set(id, mildLast(listWorkFindings(id, inquiry))[0]);
+      known.set(id, gravestFirst(listWorkFindings(id, inquiry))[0]);
       return known.get(id);
     },
   };
@@ -140,16 +182,14 @@ const findings: Readonly<Record<SubjectKind, (subject: Subject, inquiry: Inquiry
     return { explanations: [...failures, ...shared], things: [`workload/${name}`] };
   },
   node({ id }, inquiry) {
-    const firing = firingAlerts(inquiry.world).filter(
-      (alert) => nodesOfAlert(alert).includes(id) && !explainedAlerts.includes(ruleOf(alert.id)),
-    );
-    const ofAlerts = firing.flatMap((alert) => explainAlert(alert, inquiry) ?? []);
-    return { explanations: [...allOf(nodeRules, id, inquiry), ...ofAlerts], things: [`node/${id}`] };
+    const firing = firingAlerts(inquiry.world).filter((alert) => nodesOfAlert(alert).includes(id));
+    return { explanations: allOf(nodeRules, id, inquiry), things: [`node/${id}`], alerts: firing.map(showFinding) };
   },
   machine({ id }, inquiry) {
     const node = inquiry.world.get(machines, id)?.row.assignment?.node;
-    const ofNode = node === undefined ? [] : findings.node({ kind: "node", id: node, name: node }, inquiry).explanations;
-    return { explanations: [...allOf(machineRules, id, inquiry), ...ofNode], things: [`machine/${id}`] };
+    const ofNode = node === undefined ? undefined : findings.node({ kind: "node", id: node, name: node }, inquiry);
+    const explanations = [...allOf(machineRules, id, inquiry), ...(ofNode?.explanations ?? [])];
+    return { ...ofNode, explanations, things: [`machine/${id}`] };
   },
   volume({ id }, inquiry) {
     const volume = inquiry.world.get(volumes, id);
@@ -163,15 +203,10 @@ const findings: Readonly<Record<SubjectKind, (subject: Subject, inquiry: Inquiry
   },
   alert({ id }, inquiry) {
     const alert = inquiry.world.get(alerts, id);
-    const rule = ruleOf(id);
-    const limits = [
-      `alert-rule/${rule}`,
-      `setting/${rule}_warning`,
-      `setting/${rule}_critical`,
-      `threshold/node:${subjectOf(id)}`,
-    ];
-    const things = [`alert/${id}`, ...limits, `${alert?.row.noun}/${subjectOf(id)}`];
-    return { explanations: [(alert && explainAlert(alert, inquiry)) ?? []].flat(), things };
+    if (alert === undefined) return { explanations: [], things: [] };
+    const finding = showFinding(alert);
+    const things = [`alert/${id}`, ...limitsOf(finding), `${alert.row.noun}/${finding.thing?.id}`];
+    return { explanations: [], things, alerts: alert.row.resolved === null ? [finding] : [] };
   },
   git({ id }, inquiry) {
     const source = inquiry.world.get(gitSources, id);

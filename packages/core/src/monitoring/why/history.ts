@@ -11,6 +11,7 @@ import { EntranceClosed, EntranceCloseOrdered } from "../../delivery/ingress/eve
 import { isHttp } from "../../delivery/routing/plan.ts";
 import type { DomainEvent, Identity, RecordedEntry } from "../../kernel/event.ts";
 import { GitCommitApplied } from "../../sources/git-source/events.ts";
+import { parentOf } from "../../storage/job/state.ts";
 
 /** An event, with what its entry says of it. */
 export interface Logged<E = DomainEvent> {
@@ -40,7 +41,17 @@ const nodeNouns = new Set(["node", "agent", "fence", "power", "entrance", "netwo
 const clusterNouns = new Set(["cluster", "upgrade"]);
 
 /** These are large or frequent, and no rule reads them. */
-const skippedTypes = new Set(["AuctionWon", "RoutingSet", "RoutingReported", "DeploymentCountersNoted", "CheckpointRecorded"]);
+const skippedTypes = new Set([
+  "AuctionWon",
+  "RoutingSet",
+  "RoutingReported",
+  "DeploymentCountersNoted",
+  "CheckpointRecorded",
+  "VolumeJobProgressed",
+  "VolumeJobOrdered",
+  "VolumeBackupsListed",
+  "VolumeCopied",
+]);
 
 /** The size of all loaded events, as JSON. It holds some days of an instance that crashes once a minute. */
 const loadedCharsMax = 4 * 1024 * 1024;
@@ -118,9 +129,13 @@ export function makeUnfolder(): (entry: RecordedEntry) => readonly Logged[] {
 export function topicOf(noun: string, id: string): string {
   if (workNouns.has(noun)) return workTopic(id);
   if (nodeNouns.has(noun)) return nodeTopic(id);
+  if (noun === "volume-job") return `volume/${parentOf(id)}`;
   if (noun === "operation-target") return nodeTopic(id.slice(id.indexOf("/") + 1));
   return clusterNouns.has(noun) ? clusterTopic : `${noun}/${id}`;
 }
+
+export const topicOfThing = (thing: string): string =>
+  topicOf(thing.slice(0, thing.indexOf("/")), thing.slice(thing.indexOf("/") + 1));
 
 export const nounOf = ({ type }: Pick<DomainEvent, "type">): string => eventCatalog.get(type)?.noun ?? "";
 

@@ -1,10 +1,9 @@
 /**
  * Why one instance fails. The rules are tried in this order:
  *
- * 1. Causes that the failure itself names: a lost node, a missing secret, an awaited service, the limit of memory, a full disk.
- * 2. Causes that its course shows (runs.ts). A change counts only if the instance depends on the changed thing, and has had no steady run
- *    that began after the change. A needed service counts while it is down, and so does a full disk. Of several, the last one
- *    before the first failure wins.
+ * 1. Causes that the failure itself names: a lost node, a missing secret, an awaited service, one of its limits, a full disk.
+ * 2. The general rule (suspects.ts). Its evidence is the instance's course (runs.ts): a definition or a secret with which it has had no
+ *    steady run. A needed service that fails is evidence too, and so is a full disk or volume.
  * 3. Otherwise the cause is unknown.
  */
 import { statusText } from "../../delivery/application/candidate-health.ts";
@@ -25,11 +24,36 @@ import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import { newestPathsOf, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
-import { because, fault, firstOf, isMild, isTenant, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
+import {
+  because,
+  fault,
+  firstOf,
+  isMild,
+  isTenant,
+  likely,
+  link,
+  notBefore,
+  unknown,
+  type Explanation,
+  type Inquiry,
+  type Rule,
+} from "./chain.ts";
 import { findTemplateChange } from "./definitions.ts";
-import { explainRefusal, explainSecretChange, listSecretChanges, listUnmetNeeds, secretName } from "./needs.ts";
+import { asEvidence, circumstantial, type Evidence } from "./evidence.ts";
+import {
+  describeOutside,
+  afterStopOfNeed,
+  explainOutside,
+  listFailingNeeds,
+  explainRefusal,
+  explainSecretChange,
+  listSecretChanges,
+  listUnmetNeeds,
+  secretName,
+} from "./needs.ts";
 import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } from "./node-rules.ts";
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
+import { findCause } from "./suspects.ts";
 import { fullVolume } from "./volume-rules.ts";
 
 interface Failure {
@@ -73,11 +97,20 @@ export function explainInstance(workload: Workload, placement: Placement, inquir
   const message = statusText({ ...placement, row: { ...row, report: { ...row.report, state: failed } } });
   const template = templateAt(workload.row, row.revision) ?? workload.row.spec.template;
   const { text, gravity } = describeState(inquiry, placement, course);
-  const symptom = link(thing, `${title} ${text}: ${message}`, course.failures[0] ?? { at: row.since });
+  const symptom = link(
+    thing,
+    `${title} ${message.startsWith("it waits ") && gravity !== "mild" ? "is not ready" : text}: ${message}`,
+    course.failures[0] ?? { at: row.since },
+  );
   const cause = firstOf(instanceRules, { workload, placement, template, course, message }, inquiry);
   const lastLines = cause?.lastLines ?? showLastLines([placement]);
-  if (cause !== undefined) return { ...because(symptom, cause, gravity), lastLines };
-  return { ...unknown(symptom, `aether logs ${instanceName(inquiry, placement)}`), gravity, lastLines };
+  if (cause !== undefined) return { ...because(notBefore(symptom, cause), cause, gravity), lastLines };
+  return {
+    ...unknown(symptom, `aether logs ${instanceName(inquiry, placement)}`),
+    gravity,
+    lastLines,
+    note: describeOutside(template),
+  };
 }
 
 /** An instance that has been ready for so long since its last crash has recovered, for now. */
@@ -99,19 +132,23 @@ function describeState(
   return { text: report?.state.phase === "restarting" ? "has crashed" : "is not ready" };
 }
 
-/** The change of its definition, if the instance has not worked since. */
-function findUnprovenTemplate({ workload, template, course }: Failure, inquiry: Inquiry): Explanation | undefined {
-  const found = findTemplateChange(inquiry, workload, template);
-  return found !== undefined && (found.index ?? 0) > course.steadyStart ? found.explanation : undefined;
-}
-
-/** Goes on from a fact to the change of the definition that has brought it about, if there is one. */
-function withDefinition(fact: Explanation, failure: Failure, inquiry: Inquiry): Explanation {
+/** Goes on from a fact to the change of such keys that has brought it about, if there is one. */
+function withDefinition(fact: Explanation, keys: RegExp, failure: Failure, inquiry: Inquiry): Explanation {
   const [last] = fact.links;
   const found = findTemplateChange(inquiry, failure.workload, failure.template);
-  const isCause = found !== undefined && found.keys.length > 0 && (found.index ?? 0) > failure.course.steadyStart;
-  return last === undefined || !isCause ? fact : { ...because(last, found.explanation), next: fact.next };
+  if (last === undefined || found === undefined || found.keys.length === 0 || (found.index ?? 0) <= failure.course.steadyStart)
+    return fact;
+  const isProven = found.keys.some(({ key }) => keys.test(key));
+  return { ...because(last, isProven ? found.explanation : likely(found.explanation)), next: fact.next };
 }
+
+const wordsOf = ({ message, placement }: Failure): string => [message, ...(placement.row.lastLines?.lines ?? [])].join("\n");
+
+const listFullVolumes = ({ workload, placement }: Failure, inquiry: Inquiry, withFolders: boolean): readonly Explanation[] =>
+  volumesOfWorkload(inquiry.world, workload.id)
+    .filter(({ row }) => row.node === placement.row.node && (withFolders || row.driver !== "folder"))
+    .flatMap((volume) => fullVolume(volume, inquiry) ?? [])
+    .filter((explanation) => !isMild(explanation));
 
 const missingSecret: Rule<Failure> = (failure, inquiry) => {
   const { world } = inquiry;
@@ -130,32 +167,44 @@ const missingSecret: Rule<Failure> = (failure, inquiry) => {
   if (path === undefined) return undefined;
   const name = secretName(inquiry, path);
   const lack = fault(link(`secret/${path}`, `there is no secret ${name}`), `aether secret set ${shellWord(name)} -`);
-  return withDefinition(lack, failure, inquiry);
+  return withDefinition(lack, /^/, failure, inquiry);
 };
 
 const awaitedService: Rule<Failure> = ({ message, template, placement }, inquiry) =>
   message.startsWith("it waits for a healthy instance") ? listUnmetNeeds(template, [placement.row.node], inquiry)[0] : undefined;
 
-/** A lower limit is the cause also if the instance has worked with it for a while: memory fills slowly. */
-const outOfMemory: Rule<Failure> = (failure, inquiry) => {
-  const { workload, template, message } = failure;
-  if (!message.includes("out of memory")) return undefined;
-  const text = `it needs more memory than it may use (memory = ${bytesText(template.resources.memoryBytes)})`;
-  const limit = link(`workload/${workload.id}`, text);
+const limits = [
+  { key: "memory", message: "out of memory", valueOf: ({ resources }: Template) => bytesText(resources.memoryBytes) },
+  {
+    key: "disk",
+    message: "more than its disk reservation",
+    valueOf: ({ resources }: Template) => bytesText(resources.diskBytes),
+  },
+  { key: "timeout", message: "ran into its timeout", valueOf: ({ timeoutMs = 0 }: Template) => `${timeoutMs / 1_000} s` },
+];
+
+/** A changed limit is the cause also if the instance has worked with it for a while: memory and disks fill slowly. */
+const reachedLimit: Rule<Failure> = (failure, inquiry) => {
+  const { workload, template, message, course } = failure;
+  const limit = limits.find((each) => message.includes(each.message));
+  if (limit === undefined) return undefined;
+  const text = `it needs more ${limit.key === "timeout" ? "time" : limit.key} than it may use (${limit.key} = ${limit.valueOf(template)})`;
+  const fact = link(`workload/${workload.id}`, text);
+  const next = `raise \`${limit.key}\` in its file`;
   const found = findTemplateChange(inquiry, workload, template);
-  if (found?.keys.some(({ key }) => key.startsWith("memory")) === true) return because(limit, found.explanation);
-  return withDefinition(fault(limit, "raise `memory` in its file"), failure, inquiry);
+  const precedes = (found?.index ?? 0) <= (course.failures[0]?.index ?? Infinity);
+  if (precedes && found?.keys.some(({ key }) => key.startsWith(limit.key)) === true) return because(fact, found.explanation);
+  const cause = found?.isFirst === true && course.steadyStart === 0 ? undefined : changedBeforeOnset(failure, inquiry);
+  return cause === undefined ? fault(fact, next) : because(fact, { next, ...cause });
 };
 
-/** A folder takes writes beyond its size, so being full is a cause only if the program says that it has no room. */
-const noSpace: Rule<Failure> = ({ workload, placement, message }, inquiry) => {
-  const words = [message, ...(placement.row.lastLines?.lines ?? [])].join("\n");
-  const saysSo = /ENOSPC|EDQUOT|no space left|quota exceeded|disk (?:is )?full|is full/i.test(words);
-  const full = volumesOfWorkload(inquiry.world, workload.id)
-    .filter(({ row }) => row.node === placement.row.node && (saysSo || row.driver !== "folder"))
-    .flatMap((volume) => fullVolume(volume, inquiry) ?? [])
-    .find((explanation) => !isMild(explanation));
-  return (saysSo ? explainNode(placement.row.node, inquiry, [fullDisk]) : undefined) ?? full;
+/** A folder takes writes beyond its size, so being full proves something only if the program says that it has no room. */
+const noSpace: Rule<Failure> = (failure, inquiry) => {
+  const saysSo = /ENOSPC|EDQUOT|no space left|quota exceeded|disk (?:is )?full|is full/i.test(wordsOf(failure));
+  return (
+    (saysSo ? explainNode(failure.placement.row.node, inquiry, [fullDisk]) : undefined) ??
+    listFullVolumes(failure, inquiry, saysSo)[0]
+  );
 };
 
 /** The operation itself has recorded that this instance did not come back. */
@@ -166,13 +215,15 @@ const failedHostUpdate: Rule<Failure> = ({ placement: { row } }, inquiry) => {
   return isNamed ? explainNode(row.node, inquiry, [failedOperation]) : undefined;
 };
 
+const networkKeys = /^(?:uses|internet|networks|own_network)/;
+
 const refusedConnection: Rule<Failure> = (failure, inquiry) => {
   const { id, row } = failure.workload;
   const refusal = explainRefusal(row.spec.service ?? id, inquiry);
   // A refusal has no time, and may be a harmless one of long ago. It counts only together with a change of who may talk to whom.
   const keys = refusal && findTemplateChange(inquiry, failure.workload, failure.template)?.keys;
-  const isNew = keys?.some(({ key }) => /^(?:uses|internet|networks|own_network)/.test(key)) === true;
-  return refusal !== undefined && isNew ? withDefinition(refusal, failure, inquiry) : undefined;
+  const isNew = keys?.some(({ key }) => networkKeys.test(key)) === true;
+  return refusal !== undefined && isNew ? withDefinition(refusal, networkKeys, failure, inquiry) : undefined;
 };
 
 /** The instance has the new value and fails with it; or it has the old one, and a service that it uses has been given the new one. */
@@ -207,27 +258,34 @@ function listSecretCauses({ workload, placement, template, course }: Failure, in
 /** The reports of about the last two crashes. */
 const newestFailures = 4;
 
-/** A service may be known to be down only some time after its users have noticed. */
-const lastBeforeOnset: Rule<Failure> = (failure, inquiry) => {
-  const { template, placement, course } = failure;
-  const onset = course.failures[0]?.index ?? Infinity;
-  const indexOf = ({ links }: Explanation): number => links[0]?.index ?? 0;
-  const changes = [findUnprovenTemplate(failure, inquiry) ?? [], listSecretCauses(failure, inquiry)].flat();
+const changedBeforeOnset: Rule<Failure> = (failure, inquiry) => {
+  const { workload, template, placement, course } = failure;
+  const { node, since } = placement.row;
+  const { at = since, index } = course.failures[0] ?? {};
+  const { workedUntil, steadyStart, recurs } = course;
+  const onset = { at, index, workedUntil, steadyStart, recurs, words: wordsOf(failure) };
+  const definition = findTemplateChange(inquiry, workload, template);
+  const changes = [
+    ...(definition !== undefined && (definition.index ?? 0) > course.steadyStart ? [asEvidence(definition)] : []),
+    ...listSecretCauses(failure, inquiry).map((explanation): Evidence => ({ explanation, strength: "conclusive" })),
+  ];
   // Its folder and its log are on the node's disk, so it may be unable to say that it has no room.
-  const disk = explainNode(placement.row.node, inquiry, [fullDiskAround(course.failures.slice(-newestFailures))]);
-  const needs = [listUnmetNeeds(template, [placement.row.node], inquiry), disk ?? []].flat();
-  const earlier = [...changes, ...needs].filter((each) => indexOf(each) <= onset).toSorted((a, b) => indexOf(b) - indexOf(a));
-  // A first version has never worked, so it says nothing against a service that is down.
-  const [winner, ...others] = new Set([...(course.steadyStart === 0 ? needs : []), ...earlier, ...needs]);
-  return (
-    winner && { ...winner, rivals: others.flatMap(({ links }) => links.findLast(({ relation }) => relation !== "by") ?? []) }
-  );
+  const disk = explainNode(node, inquiry, [fullDiskAround(course.failures.slice(-newestFailures))]);
+  const changedKeys = changes.flatMap(({ keys = [] }) => keys.map(({ key }) => key));
+  const outside = explainOutside(`workload/${workload.id}`, template, onset.words, changedKeys);
+  const evidence = [
+    ...changes.filter(({ explanation }) => (explanation.links[0]?.index ?? 0) <= (index ?? Infinity)),
+    ...listFailingNeeds(template, [node], onset, inquiry),
+    ...(disk === undefined ? [] : [{ explanation: disk, strength: "outage" } as const]),
+    ...[listFullVolumes(failure, inquiry, true), outside ?? []].flat().map(circumstantial),
+  ];
+  return findCause([`workload/${workload.id}`], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
 };
 
 /** The node has said which port is taken, and another instance has it. */
 const takenPort: Rule<Failure> = (failure, inquiry) => {
-  const { placement, template, message } = failure;
-  const words = [message, ...(placement.row.lastLines?.lines ?? [])].join("\n");
+  const { placement, template } = failure;
+  const words = wordsOf(failure);
   if (!/EADDRINUSE|(?:address|port \S+) (?:is )?(?:already )?in use/i.test(words)) return undefined;
   const isFixed = template.ports.some(({ host }) => host !== undefined);
   const holders = isFixed
@@ -239,6 +297,7 @@ const takenPort: Rule<Failure> = (failure, inquiry) => {
   const text = `${holder === undefined ? "another program" : instanceName(inquiry, holder)} has its port on ${placement.row.node}`;
   return withDefinition(
     fault(link(`placement/${placement.id}`, text), "end that program, or choose another port"),
+    /^ports/,
     failure,
     inquiry,
   );
@@ -247,10 +306,10 @@ const takenPort: Rule<Failure> = (failure, inquiry) => {
 const instanceRules: readonly Rule<Failure>[] = [
   missingSecret,
   awaitedService,
-  outOfMemory,
+  reachedLimit,
   noSpace,
   takenPort,
   failedHostUpdate,
   refusedConnection,
-  lastBeforeOnset,
+  changedBeforeOnset,
 ];

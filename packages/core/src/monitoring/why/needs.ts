@@ -1,5 +1,5 @@
 /** What an instance needs besides its own definition, and whether one of those fails: secrets, and the services that it uses. */
-import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
+import { ServiceOrderBegun, ServiceRemovalOrdered, ServiceSlotsStopped } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
@@ -12,10 +12,23 @@ import { SecretRemoved, SecretReverted, SecretSet } from "../../workloads/secret
 import { secrets } from "../../workloads/secret/state.ts";
 import { listNeededServices } from "../../workloads/spec/bindings.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
+import { WorkloadSlotsStopped, WorkloadStarted, WorkloadStopped } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { askOperator, because, change, fault, link, restoreCommand, type Explanation, type Inquiry } from "./chain.ts";
+import {
+  askOperator,
+  because,
+  change,
+  fault,
+  isMild,
+  link,
+  restoreCommand,
+  rootOf,
+  type Explanation,
+  type Inquiry,
+} from "./chain.ts";
 import { workTopic, type Logged } from "./history.ts";
 import { explainPath } from "./node-rules.ts";
+import { circumstantial, type Evidence, type Onset } from "./evidence.ts";
 
 /** A secret as the reader names it. */
 export const secretName = ({ caller }: Inquiry, path: string): string => path.replace(`tenants/${tenantOf(caller)}/`, "");
@@ -80,6 +93,97 @@ export function listUnmetNeeds(template: Template, nodes: readonly string[], inq
     const path = isKnownTo(inquiry.world, inquiry.caller, id) ? explainPath(nodes, nodesOf(inquiry, id), inquiry) : undefined;
     return path === undefined ? [] : because(link(path.links[0]?.thing ?? "", `it does not reach ${name}, which it uses`), path);
   });
+}
+
+/** For each needed service that answers, but has a failure of its own: why. */
+export function listImpairedNeeds(template: Template, inquiry: Inquiry): readonly Explanation[] {
+  return [...new Set(listNeededServices(template))].flatMap((id) => {
+    const failure = isOwn(inquiry.world, inquiry.caller, id) ? inquiry.explainWork(id) : undefined;
+    const thing = failure?.links[0]?.thing ?? "";
+    // Its users come through no entrance, and get the release that serves.
+    if (
+      failure === undefined ||
+      failure.gravity === "down" ||
+      isMild(failure) ||
+      /^(?:routing|deployment|.*certificate)\//.test(thing)
+    )
+      return [];
+    return because(link(thing, `it uses ${fullNameOf(inquiry.world, id)}`), failure);
+  });
+}
+
+/** The cluster may notice a fault so much later than those who suffer from it, or they later than the cluster. */
+const noticedWithinMs = 60_000;
+
+/** The needs that had failed by the onset. One that the subject has done without for a while proves nothing. */
+export function listFailingNeeds(
+  template: Template,
+  nodes: readonly string[],
+  onset: Onset,
+  inquiry: Inquiry,
+): readonly Evidence[] {
+  const precedes = (need: Explanation): boolean => {
+    const root = rootOf(need);
+    if (need.cause !== "change") return (root?.at ?? 0) <= onset.at + noticedWithinMs;
+    return (root?.at ?? 0) <= onset.at && (root?.index ?? 0) <= (onset.index ?? Infinity);
+  };
+  const wasDispensable = ({ links }: Explanation): boolean => (links[0]?.at ?? Infinity) < onset.workedUntil - noticedWithinMs;
+  const all = [
+    ...listUnmetNeeds(template, nodes, inquiry).map((explanation): Evidence => ({
+      explanation,
+      strength: wasDispensable(explanation) ? "circumstantial" : "outage",
+    })),
+    ...listImpairedNeeds(template, inquiry).map(circumstantial),
+  ];
+  return all.filter(({ explanation }) => precedes(explanation));
+}
+
+/**
+ * A stop of a needed service explains how a failure began, but not why it has outlasted that stop. So the present failure begins with the
+ * service's start, and what was done to the stopped service comes before it.
+ */
+export function afterStopOfNeed(onset: Onset, template: Template, { world, history, caller }: Inquiry): Onset {
+  const { at } = onset;
+  const isStop = ({ event }: Logged): boolean =>
+    event.type === WorkloadStopped.type ||
+    event["kind"] === "stop" ||
+    (Array.isArray(event["slots"]) && event["slots"].length > 0);
+  const types = [ServiceOrderBegun, ServiceSlotsStopped, WorkloadSlotsStopped, WorkloadStopped, WorkloadStarted];
+  const [start] = listNeededServices(template).flatMap((id) => {
+    const orders = isOwn(world, caller, id) ? history.of(workTopic(id), ...types) : [];
+    const last = orders.find((order) => order.at <= at);
+    return last !== undefined && isStop(last) ? (orders.findLast((order) => order.at > at && !isStop(order)) ?? []) : [];
+  });
+  return start === undefined ? onset : { ...onset, at: start.at, index: start.index };
+}
+
+/** The variables that hold an address outside the cluster. Answers name the variable, and never its value. */
+const listOutsideAddresses = ({ environment }: Template) =>
+  Object.entries(environment).flatMap(([variable, value]) => {
+    const address = /:\/\/(?:[^/@]*@)?([\w.-]+(?::\d+)?)(?:[/?]|$)/.exec(value)?.[1] ?? /^[\w.-]+:\d+$/.exec(value)?.[0];
+    return address === undefined ? [] : { variable, address };
+  });
+
+/** An outside service whose address the failing program has printed. If the variable is among `changedKeys`, that change explains it. */
+export function explainOutside(
+  thing: string,
+  template: Template,
+  words: string,
+  changedKeys: readonly string[],
+): Explanation | undefined {
+  const named = listOutsideAddresses(template).find(({ address }) => words.includes(address));
+  if (named === undefined || changedKeys.includes(`environment.${named.variable}`)) return undefined;
+  return fault(
+    link(thing, `the outside service in ${named.variable} fails: the program's last lines have its address`),
+    "check that service, and the way to it",
+  );
+}
+
+/** For a failure that nothing in the cluster explains. */
+export function describeOutside(template: Template): string {
+  const variables = listOutsideAddresses(template).map(({ variable }) => variable);
+  const service = variables.length === 0 ? "an outside service" : `the outside service in ${variables.slice(0, 3).join(" or ")}`;
+  return `the likeliest cause is one that the cluster does not record: ${service}, a file on the host, or the program's own data`;
 }
 
 /** A connection of this service or workload that the private network has refused. */

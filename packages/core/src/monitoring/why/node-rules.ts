@@ -15,6 +15,7 @@ import { networkNodes, routerOf } from "../../network/node/state.ts";
 import { brokenPathsOf } from "../../network/status/status.ts";
 import { formatBrokenPath } from "../../network/status/wording.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
+import { findingsOf } from "../finding/list.ts";
 import { askOperator, because, change, fault, firstOf, isTenant, link, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
@@ -85,7 +86,12 @@ export const silent: Rule<string> = (node, inquiry) => {
     return because(silence, change(inquiry, order, power, `aether node power ${node} on`));
   }
   const text = `${silence.text}: its daemon, its host or its network has failed, and the log does not show which`;
-  return fault({ ...silence, text }, `check the host; then: aether node logs ${node}`);
+  const findings = findingsOf(world, inquiry.conditions, { noun: agents.name, id: node }, inquiry.now);
+  const remedy = findings.find(({ rule }) => rule === "node-lost")?.remedies[0];
+  return fault(
+    { ...silence, text },
+    remedy ? `${remedy.when}: ${remedy.command}` : `check the host; then: aether node logs ${node}`,
+  );
 };
 
 /** A failed part counts until a newer operation has taken the node. */

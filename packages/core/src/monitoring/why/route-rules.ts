@@ -12,6 +12,7 @@ import { RoutingMaintenanceSet } from "../../delivery/routing/events.ts";
 import { cloudCertificateProblem } from "../../delivery/cloud-certificate/show.ts";
 import { cloudCertificates } from "../../delivery/cloud-certificate/state.ts";
 import { hasCloudTls } from "../../delivery/routing/features.ts";
+import { passwordPathsOf } from "../../delivery/routing/guards.ts";
 import { isHttp, routeText } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
@@ -21,9 +22,11 @@ import { dayText } from "../../kernel/text/day-text.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { Stored } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
+import { secrets } from "../../workloads/secret/state.ts";
+import { changedReleaseKeys, formatKeys } from "../changes/keys.ts";
 import { askOperator, because, change, fault, isMild, isTenant, link, restoreCommand, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
-import { eventsOfService } from "./definitions.ts";
+import { correctBlueprint, eventsOfService } from "./definitions.ts";
 import { entrancesTopic, hostTopic, workTopic, type Logged } from "./history.ts";
 import { explainSecretChange, listSecretChanges, nodesOf, secretName } from "./needs.ts";
 import { absenceRules, explainNode, explainPath, failedEntrance } from "./node-rules.ts";
@@ -59,7 +62,7 @@ export const noEntrance: Rule<Routed> = (routed, inquiry) => {
   return because(symptom, change(inquiry, closed, order, restoreCommand(inquiry, thing, order)));
 };
 
-const failingEntrance: Rule<Routed> = (routed, inquiry) => {
+export const failingEntrance: Rule<Routed> = (routed, inquiry) => {
   const open = [...inquiry.world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
   const failures = open.flatMap(({ id: node, row }) => {
     const cause =
@@ -80,7 +83,8 @@ const failingEntrance: Rule<Routed> = (routed, inquiry) => {
   const text = `${titleOf(routed)} ${isCutOff ? "cannot be reached" : `may fail at the entrance on ${first.node}`}`;
   // An entrance is drained on purpose, and the others serve.
   const isPlanned = !isCutOff && first.cause.cause === "change";
-  return because(link(`routing/${routed.service}`, text), first.cause, isPlanned ? "mild" : first.cause.gravity);
+  const gravity = first.cause.gravity ?? (isCutOff ? undefined : "partial");
+  return because(link(`routing/${routed.service}`, text), first.cause, isPlanned ? "mild" : gravity);
 };
 
 const badCloudCertificate: Rule<Routed> = ({ routes }, inquiry) =>
@@ -176,6 +180,97 @@ const narrowedAllowList: Rule<Routed> = ({ service, routes }, inquiry) => {
   return undefined;
 };
 
+/** For so long a change is shown that sends visitors elsewhere or turns them away. No service counts those requests. */
+const newDetourMs = 3_600_000;
+
+/** Another application has taken a path of a host from the one that served it. Both are told. */
+const takenPath: Rule<Routed> = ({ service, routes }, inquiry) => {
+  const { world, caller, now } = inquiry;
+  const applicationOf = (id: string) => world.get(services, id)?.row.application;
+  const sinceOf = ({ id, route }: { readonly id: string; readonly route: Route }) =>
+    startOfStreak(eventsOfService(inquiry, id, ServiceReleased), ({ event }) =>
+      event.release.routes.some((each) => routeText(each) === routeText(route)),
+    );
+  const pairs = routes.filter(isHttp).flatMap((own) =>
+    world
+      .by(routings, "host", own.host)
+      .filter(({ id, row }) => applicationOf(id) !== applicationOf(service) && sees(caller, row.routing.tenant))
+      .flatMap(({ id, row }) =>
+        row.routing.routes.filter(isHttp).flatMap((route) => (route.host === own.host ? { id, route } : [])),
+      )
+      .map((other) => [{ id: service, route: own }, other].toSorted((a, b) => a.route.path.length - b.route.path.length)),
+  );
+  for (const [outer, inner] of pairs) {
+    if (outer === undefined || inner?.route.path.startsWith(outer.route.path.replace(/\/?$/, "/")) !== true) continue;
+    const start = sinceOf(inner);
+    if (start === undefined || now - start.at > newDetourMs) continue;
+    const origin = findRequest(start, eventsOfService(inquiry, inner.id, DeploymentRequested));
+    if (origin.index < (sinceOf(outer)?.index ?? 0)) continue;
+    const thing = `routing/${inner.id}`;
+    const taker = fullNameOf(world, inner.id);
+    const symptom = link(
+      thing,
+      `${routeText(inner.route)} goes to ${taker}, and no longer to ${fullNameOf(world, outer.id)}`,
+      start,
+    );
+    const cause = change(inquiry, link(thing, `a deployment of ${taker} added that route`, origin), origin);
+    return because(
+      symptom,
+      { next: `if that is not meant, take the route out of the blueprint of ${taker}, and deploy it`, ...cause },
+      "mild",
+    );
+  }
+  return undefined;
+};
+
+const changedPasswords: Rule<Routed> = ({ service, routes }, inquiry) => {
+  const routing = inquiry.world.get(routings, service)?.row;
+  for (const route of routes) {
+    const [path] = passwordPathsOf({ tenant: routing?.routing.tenant ?? null, routes: [route] });
+    const [set] = path === undefined ? [] : listSecretChanges(inquiry, path);
+    if (
+      set === undefined ||
+      inquiry.now - set.at > newDetourMs ||
+      inquiry.world.get(secrets, set.event.id)?.row.changes.length === 1
+    )
+      continue;
+    const symptom = link(
+      `routing/${service}`,
+      `${routeText(route)} has other passwords, and answers 401 to one that was taken away`,
+    );
+    return because(symptom, explainSecretChange(inquiry, set), "mild");
+  }
+  return undefined;
+};
+
+/** The newest release has taken a route away, or has the entrances answer it themselves. */
+const changedRoute: Rule<Routed> = ({ service }, inquiry) => {
+  const [newest, before] = eventsOfService(inquiry, service, ServiceReleased);
+  if (newest === undefined || before === undefined || inquiry.now - newest.at > newDetourMs) return undefined;
+  const [text] = before.event.release.routes.flatMap((old) => {
+    const route = newest.event.release.routes.find((each) => routeText(each) === routeText(old));
+    const effect = route === undefined ? `no longer leads to ${fullNameOf(inquiry.world, service)}` : describeDetour(old, route);
+    return effect === undefined ? [] : `${routeText(old)} ${effect}`;
+  });
+  if (text === undefined) return undefined;
+  const origin = findRequest(newest, eventsOfService(inquiry, service, DeploymentRequested));
+  const keys = changedReleaseKeys(before.event.release, newest.event.release).filter(({ key }) => key.startsWith("routes"));
+  const thing = `routing/${service}`;
+  const cause = change(
+    inquiry,
+    link(thing, `a deployment of ${fullNameOf(inquiry.world, service)} changed ${formatKeys(keys)}`, origin),
+    origin,
+  );
+  return because(link(thing, text, newest), { next: `if that is not meant, ${correctBlueprint}`, ...cause }, "mild");
+};
+
+function describeDetour(old: Route, route: Route): string | undefined {
+  if (!isHttp(old) || !isHttp(route)) return undefined;
+  if (route.passwordSecret !== undefined && route.passwordSecret !== old.passwordSecret) return "asks for a new password";
+  if (route.redirectHost !== undefined && route.redirectHost !== old.redirectHost) return `redirects to ${route.redirectHost}`;
+  return undefined;
+}
+
 export const routeRules: readonly Rule<Routed>[] = [
   maintenance,
   noEntrance,
@@ -183,6 +278,9 @@ export const routeRules: readonly Rule<Routed>[] = [
   badCertificate,
   badCloudCertificate,
   narrowedAllowList,
+  takenPath,
+  changedPasswords,
+  changedRoute,
 ];
 
 /** Why nothing is routed under this host any more. Undefined if the log knows no route of the reader's for it. */

@@ -22,6 +22,10 @@ export interface Course {
   readonly steadyStart: number;
   /** The same for the newest process. */
   readonly newestStart: number;
+  /** When the last steady run failed. If it has not, when it began: what a program reads at its start was good only then. */
+  readonly workedUntil: number;
+  /** The last steady run itself followed a crash. */
+  readonly recurs: boolean;
 }
 
 interface Run {
@@ -55,7 +59,8 @@ export function readCourse(inquiry: Inquiry, workload: Workload, { id, row }: Pl
   const reports = eventsOfWorkload(inquiry, workload, PlacementReported)
     .filter(({ event }) => event.id.startsWith(`${row.workload}.${row.slot}.`))
     .toReversed();
-  const steady = findSteadyRun(listRuns(reports, inquiry.now), id)?.ready;
+  const run = findSteadyRun(listRuns(reports, inquiry.now), id);
+  const steady = run?.ready;
   const since = reports.filter(({ index, event }) => index > (steady?.index ?? 0) && isFailure(event.state));
   // An earlier placement that ended with another failure had another cause.
   const newest = since.at(-1);
@@ -70,6 +75,8 @@ export function readCourse(inquiry: Inquiry, workload: Workload, { id, row }: Pl
     failures: since.filter(({ index }) => index > (other?.index ?? 0)),
     steadyStart: startOf(steady),
     newestStart: startOf(running.at(-1)),
+    workedUntil: (steady?.at ?? 0) + (run?.end === "failure" ? run.lastedMs : 0),
+    recurs: (steady?.event.state.restarts ?? 0) > 0,
   };
 }
 

@@ -10,21 +10,32 @@ import type { Service } from "../../delivery/application/state.ts";
 import { DeploymentAdvanced } from "../../delivery/deployment/events.ts";
 import { isTakenAlong } from "../../delivery/deployment/joint-rollback.ts";
 import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
-import { serviceOf, workloadName } from "../../delivery/release/release.ts";
+import { deploymentId, serviceOf, workloadName } from "../../delivery/release/release.ts";
 import { isHttp } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { PlacementReported } from "../../workloads/placement/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { allOf, because, change, isMild, link, restoreCommand, startOfStreak, unknown } from "./chain.ts";
+import { allOf, because, change, isMild, link, restoreCommand, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { describeRelease, describeScaling, eventsOfService } from "./definitions.ts";
 import { workTopic } from "./history.ts";
-import { listUnmetNeeds, nodesOf } from "./needs.ts";
+import { asEvidence } from "./evidence.ts";
+import { listUnmetNeeds } from "./needs.ts";
+import { explainRequests } from "./request-rules.ts";
 import { routeRules } from "./route-rules.ts";
 import { isFailure } from "./runs.ts";
 import type { Link } from "./shapes.ts";
-import { countServing, describeShortage, explainInstances, explainSource, explainEnvironment } from "./workload-rules.ts";
+import { findCause } from "./suspects.ts";
+import {
+  explainLongRun,
+  listFaultsAround,
+  countServing,
+  describeShortage,
+  explainInstances,
+  explainSource,
+  explainEnvironment,
+} from "./workload-rules.ts";
 
 interface Subject {
   readonly service: Service;
@@ -129,8 +140,8 @@ const waitingDeployment: Rule<Subject> = ({ service, name }, inquiry) => {
 };
 
 function explainNamedJob(reason: string, inquiry: Inquiry): Explanation | undefined {
-  const job = /^job ([a-z0-9-]+)/.exec(reason)?.[1];
-  return job === undefined ? undefined : inquiry.explainWork(job);
+  const job = inquiry.world.get(workloads, /^(?:an earlier run of )?job ([a-z0-9-]+)/.exec(reason)?.[1] ?? "");
+  return job && (inquiry.explainWork(job.id) ?? explainLongRun(job, inquiry));
 }
 
 /** The newest deployment has failed, and the release before it runs, if there is one. A person's own cancellation is no failure. */
@@ -164,8 +175,18 @@ export function explainTakenBack(deployment: Deployment, inquiry: Inquiry): Expl
     return because(symptom, explainTakenBack(sibling, inquiry));
   const isForNeed = row.reason.includes("it waits for a healthy instance");
   const [need] = isForNeed ? listUnmetNeeds(row.release.spec.template, [], inquiry) : [];
-  const cause = explainNamedJob(row.reason, inquiry) ?? need ?? describeRelease(inquiry, deployment).explanation;
   const failure = row.reason.endsWith(uncheckedText) ? findLastFailure(deployment, turn.at, inquiry) : undefined;
+  const release = asEvidence(describeRelease(inquiry, deployment));
+  const words = [row.reason, failure?.text, ...(lastLines?.lines ?? [])].join("\n");
+  const lastStep = row.timeline.findLast(({ at }) => at < turn.at) ?? turn;
+  // The release before may only have gone on working because it was not started again.
+  const onset = {
+    at: lastStep.at,
+    workedUntil: world.get(deployments, deploymentId(serviceOf(id), row.from ?? 0))?.row.since ?? 0,
+    words,
+  };
+  const cause =
+    explainNamedJob(row.reason, inquiry) ?? need ?? findCause([symptom.thing], onset, [release], inquiry) ?? release.explanation;
   return {
     ...because(symptom, failure === undefined ? cause : because(failure, cause)),
     lastLines: cause.lastLines ?? lastLines,
@@ -181,33 +202,14 @@ function findLastFailure({ id, row }: Deployment, untilAt: number, { history }: 
   return report && link(`placement/${report.event.id}`, report.event.state.message.replace(/; it restarts after .*/, ""), report);
 }
 
-/** So large a share of the newest requests must have failed. */
-const failingShare = 0.1;
-/** The entrances are read every 10 s, so the newest steps may have no figures yet. */
-const freshMs = 60_000;
-
-/** Its instances are ready, and answer with errors. A release is the cause only if it has never answered without them. */
-const failingRequests: Rule<Subject> = ({ service, name, thing, sides }, inquiry) => {
-  const { times = [], requests = [], errors = [] } = inquiry.trafficOf(service.id) ?? {};
-  const steps = times.flatMap((at, position) => {
-    const count = requests[position] ?? 0;
-    return count > 0 ? { at, share: (errors[position] ?? 0) / count } : [];
-  });
-  const newest = steps.at(-1);
+const failingRequests: Rule<Subject> = ({ service, sides }, inquiry) => {
   const [side] = sides.running;
-  if (newest === undefined || newest.share < failingShare || inquiry.now - newest.at > freshMs || side === undefined)
-    return undefined;
-  // Errors from before the newest instance became ready are those of an outage that has ended.
-  if (side.ready.length === 0 || side.ready.some(({ at }) => at > newest.at - 10_000)) return undefined;
-  const onset = startOfStreak(steps.toReversed(), ({ share }) => share >= failingShare);
-  const symptom = link(thing, `${name} answers ${Math.round(100 * newest.share)} % of its requests with an error`, onset);
-  const [need] = listUnmetNeeds(side.release.spec.template, nodesOf(inquiry, service.id), inquiry);
-  if (need !== undefined) return because(symptom, need);
-  const deployment = deploymentsOf(inquiry.world, service.id).find(({ row }) => !isTakenBack(row.state));
-  const routedAt = deployment?.row.timeline.find(({ what }) => what === "observing" || what === "holding")?.at ?? Infinity;
-  const good = steps.filter(({ share }) => share < failingShare);
-  const isFirstToFail = good.length > 0 && good.every(({ at }) => at <= routedAt + 10_000);
-  if (deployment !== undefined && routedAt < Infinity && isFirstToFail)
-    return because(symptom, describeRelease(inquiry, deployment).explanation);
-  return unknown(symptom, `aether logs ${workloadName(service.id, side.release)}`);
+  const workload = side && inquiry.world.get(workloads, side.workload);
+  if (side === undefined || workload === undefined) return undefined;
+  return explainRequests(
+    service.id,
+    side,
+    listFaultsAround(workload, inquiry).filter((each) => !isMild(each)),
+    inquiry,
+  );
 };

@@ -28,6 +28,10 @@ export const Why = named(
     subject: Text,
     /** How the chain ends: at a `change` that somebody has made, or at a `fault` such as a dead node. `none`: nothing is wrong. */
     cause: Schema.Literals(["change", "fault", "unknown", "none"]),
+    /** Whether the log proves each link, or one is only the likeliest. Absent if no cause is named. */
+    certainty: Schema.optionalKey(Schema.Literals(["proven", "likely"])),
+    /** Where to search if no cause is named. */
+    note: Schema.optionalKey(Text),
     chain: Schema.Array(Link),
     lastLines: NullOr(LastLinesShown),
     /** The command that takes the change back. */

@@ -3,14 +3,13 @@ import { agents } from "../../cluster/agent/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import { ServiceDeclared } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
-import { certificates } from "../../delivery/certificate/state.ts";
-import { serviceOf } from "../../delivery/release/release.ts";
 import { anyHost, isHttp, wildcardOver } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { findMachine } from "../../metal/machine/state.ts";
+import { workloadsOf } from "../../network/status/refusals.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -18,9 +17,10 @@ import { fullNameOfPart, resolveName } from "../../workloads/names/resolve.ts";
 import { splitFullName } from "../../workloads/names/names.ts";
 import { splitEnding } from "../../workloads/names/words.ts";
 import { servicesOfApplication } from "../../workloads/workload/owned.ts";
-import { ownedSince, visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
-import { subjectOf } from "../alert/names.ts";
-import { alerts, type Alert } from "../alert/state.ts";
+import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
+import { alerts } from "../alert/state.ts";
+import { showFinding } from "../finding/list.ts";
+import { maySeeThing } from "../finding/visibility.ts";
 import { isTenant, type Inquiry } from "./chain.ts";
 import { applicationTopic } from "./history.ts";
 import { explainRemoval } from "./needs.ts";
@@ -67,7 +67,9 @@ const finders: Readonly<Record<SubjectKind, Finder>> = {
     workMatches(word, inquiry).filter(({ id }) => {
       const { name, ending } = splitEnding(id);
       const owner = findOwner(inquiry.world, name);
-      return /^\.[a-z0-9-]+$/.test(ending) && owner !== undefined && sees(inquiry.caller, owner.tenant);
+      // Only a daemon's instances have names. Any other word with a dot may be a host.
+      const isDaemon = workloadsOf(inquiry.world, name).some(({ row }) => row.spec.type === "daemon");
+      return (isDaemon ? /^\.[a-z0-9-]+$/ : /^\.\d+$/).test(ending) && owner !== undefined && sees(inquiry.caller, owner.tenant);
     }),
   node: (word, inquiry) =>
     named(word, !isTenant(inquiry) && (inquiry.world.get(agents, word) ?? inquiry.world.get(members, word)) !== undefined),
@@ -81,7 +83,9 @@ const finders: Readonly<Record<SubjectKind, Finder>> = {
     const matching = word.includes(":")
       ? [inquiry.world.get(alerts, word) ?? []].flat()
       : inquiry.world.by(alerts, "firing", word);
-    return matching.filter((alert) => maySeeAlert(alert, inquiry)).map(({ id }) => ({ id, name: id }));
+    return matching
+      .filter((alert) => maySeeThing(inquiry.world, inquiry.caller, showFinding(alert).thing))
+      .map(({ id }) => ({ id, name: id }));
   },
   git: (word, { world, caller }) => {
     const source = world.get(gitSources, word);
@@ -161,14 +165,4 @@ function findRoute(word: string, inquiry: Inquiry): ReturnType<Finder> {
       : routesAt("port", port).filter(({ route }) => !isHttp(route) && route.port === Number(port));
   if (found !== undefined) return sees(caller, found.tenant) ? [{ id: found.id, name: word, route: found.route }] : [];
   return host.includes(".") && explainLostRoute(host, inquiry) !== undefined ? [{ id: "", name: host }] : [];
-}
-
-function maySeeAlert({ id, row: { noun } }: Alert, inquiry: Inquiry): boolean {
-  const { world, caller } = inquiry;
-  const subject = subjectOf(id);
-  if (!isTenant(inquiry)) return true;
-  if (noun === "deployment") return sees(caller, world.get(services, serviceOf(subject))?.row.tenant);
-  if (noun === certificates.name) return sees(caller, world.get(certificates, subject)?.row.tenant);
-  if (noun === gitSources.name) return sees(caller, world.get(gitSources, subject)?.row.spec.tenant);
-  return ownedSince(world, caller, noun, subject) !== undefined;
 }

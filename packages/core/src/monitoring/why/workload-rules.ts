@@ -3,17 +3,30 @@ import { findSourceOf } from "../../sources/git-source/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { placements, type Placement } from "../../workloads/placement/state.ts";
+import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
-import { WorkloadRemoved, WorkloadSlotsStopped, WorkloadStopped } from "../../workloads/workload/events.ts";
+import { WorkloadRemoved, WorkloadRunEnded, WorkloadSlotsStopped, WorkloadStopped } from "../../workloads/workload/events.ts";
 import { isSlotStopped } from "../../workloads/workload/state.ts";
-import { allOf, because, change, isMild, isFromGit, link, type Explanation, type Inquiry, type Rule } from "./chain.ts";
+import {
+  allOf,
+  because,
+  change,
+  isMild,
+  isFromGit,
+  link,
+  reword,
+  unknown,
+  type Explanation,
+  type Inquiry,
+  type Rule,
+} from "./chain.ts";
 import { eventsOfWorkload, findNewestChange } from "./definitions.ts";
-import { explainInstance, mayFail } from "./instance-rules.ts";
-import { explainRefusal, listUnmetNeeds, nodesOf } from "./needs.ts";
+import { explainInstance, instanceName, mayFail } from "./instance-rules.ts";
+import { describeOutside, explainRefusal, listFailingNeeds, listImpairedNeeds, listUnmetNeeds, nodesOf } from "./needs.ts";
 import { explainNode, fullDisk, silent } from "./node-rules.ts";
+import { findCause } from "./suspects.ts";
 import { sourceRules } from "./source-rules.ts";
 import { volumeRules } from "./volume-rules.ts";
 import { explainWait } from "./waiting-rules.ts";
@@ -115,22 +128,60 @@ export function describeShortage(ready: number, desired: number): string {
     : "still runs its earlier instances, and cannot replace them";
 }
 
-/** What is wrong around instances that are ready themselves. A program without a check is ready although it cannot do its work. */
-export function explainEnvironment(workload: Workload, inquiry: Inquiry): readonly Explanation[] {
-  const { world } = inquiry;
-  const { id, row } = workload;
+/** Why a job's run does not end. Undefined if none runs. */
+export const explainLongRun: Rule<Workload> = (workload, inquiry) => {
+  const placement = currentPlacements(inquiry, workload).find(({ row }) => isActive(row));
+  if (placement === undefined) return undefined;
+  const { node, since } = placement.row;
+  const { template } = workload.row.spec;
+  const name = instanceName(inquiry, placement);
+  const run = link(
+    `placement/${placement.id}`,
+    `${name} on ${node} still runs${template.timeoutMs === undefined ? ", and has no timeout" : ""}`,
+    { at: since },
+  );
+  const lastEnd = eventsOfWorkload(inquiry, workload, WorkloadRunEnded).find(({ event }) => event.outcome === "succeeded");
+  const onset = { at: since, workedUntil: lastEnd?.at ?? 0 };
+  const cause = findCause([`workload/${workload.id}`], onset, listFailingNeeds(template, [node], onset, inquiry), inquiry);
+  return cause === undefined ? { ...unknown(run, `aether logs ${name}`), note: describeOutside(template) } : because(run, cause);
+};
+
+const pausedSchedule: Rule<Workload> = ({ id, row }, inquiry) => {
+  if (row.isPaused !== true) return undefined;
+  const pause = link(`workload/${id}`, `the schedule of ${fullNameOf(inquiry.world, id)} is paused`);
+  const [need] = listUnmetNeeds(row.spec.template, [], inquiry);
+  const stopped: Explanation = {
+    links: [link(pause.thing, "its application is stopped")],
+    cause: "change",
+    undo: `aether app start ${row.spec.application}`,
+  };
+  return because(pause, need ?? stopped, "partial");
+};
+
+/** What is wrong with the workload's nodes, volumes and connections. */
+export function listFaultsAround({ id, row }: Workload, inquiry: Inquiry): readonly Explanation[] {
   const owner = row.spec.service ?? id;
   const nodes = nodesOf(inquiry, owner);
-  if (row.wanted !== "running" || countReady(inquiry, workload) === 0) return [];
   const refusal = explainRefusal(owner, inquiry);
-  const findings = [
+  return [
     ...nodes.flatMap((node) => explainNode(node, inquiry, [silent]) ?? []),
-    ...listUnmetNeeds(row.spec.template, nodes, inquiry),
-    ...volumesOfWorkload(world, id).flatMap((volume) => allOf(volumeRules, volume, inquiry)),
+    ...volumesOfWorkload(inquiry.world, id).flatMap((volume) => allOf(volumeRules, volume, inquiry)),
     ...nodes.flatMap((node) => explainNode(node, inquiry, [fullDisk]) ?? []),
     ...(refusal === undefined ? [] : [{ ...refusal, gravity: "mild" as const }]),
   ];
-  return findings.map((finding) => withPreface(`${fullNameOf(world, owner)} is ready, but `, finding));
+}
+
+/** What is wrong around instances that are ready themselves. A program without a check is ready although it cannot do its work. */
+export function explainEnvironment(workload: Workload, inquiry: Inquiry): readonly Explanation[] {
+  const { id, row } = workload;
+  const owner = row.spec.service ?? id;
+  if (row.wanted !== "running" || countReady(inquiry, workload) === 0) return [];
+  const findings = [
+    ...listUnmetNeeds(row.spec.template, nodesOf(inquiry, owner), inquiry),
+    ...listFaultsAround(workload, inquiry),
+    ...listImpairedNeeds(row.spec.template, inquiry).map((need) => ({ ...need, gravity: "partial" as const })),
+  ];
+  return findings.map((finding) => reword(finding, (text) => `${fullNameOf(inquiry.world, owner)} is ready, but ${text}`));
 }
 
 /** Why the git source that owns this object does not apply its newest commit. */
@@ -141,14 +192,9 @@ export function explainSource(object: string, title: string, inquiry: Inquiry): 
   return allOf(sourceRules, source, inquiry).map((finding) => because(symptom, finding, "mild"));
 }
 
-function withPreface(preface: string, explanation: Explanation): Explanation {
-  const links = explanation.links.map((each, at) => (at === 0 ? { ...each, text: preface + each.text } : each));
-  return { ...explanation, links };
-}
-
 export function explainWorkload(workload: Workload, inquiry: Inquiry): readonly Explanation[] {
   return [
-    ...allOf([notWanted, noReplicas, failingInstances, stoppedInstances], workload, inquiry),
+    ...allOf([notWanted, noReplicas, failingInstances, stoppedInstances, pausedSchedule], workload, inquiry),
     ...explainEnvironment(workload, inquiry),
     ...explainSource(`workload/${workload.id}`, workload.id, inquiry),
   ];

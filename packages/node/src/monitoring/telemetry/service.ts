@@ -188,10 +188,12 @@ function emptyBefore(series: Series, start: number): Series {
 /** Fills the gaps of `own` with another member's values. */
 const filledFrom =
   <Name extends string>(names: readonly Name[]) =>
-  <S extends Pick<Series, "stepMs" | "times"> & Record<Name, Series["cpu"]>>(own: S, other: S | null): S => {
+  <S extends Pick<Series, "stepMs" | "times"> & Partial<Record<Name, Series["cpu"]>>>(own: S, other: S | null): S => {
     if (other?.stepMs !== own.stepMs) return own;
     const shift = ((own.times[0] ?? 0) - (other.times[0] ?? 0)) / own.stepMs;
-    const columns = names.map((name) => [name, own[name].map((value, at) => value ?? other[name][at + shift] ?? null)] as const);
+    const columns = names.map(
+      (name) => [name, own[name]?.map((value, at) => value ?? other[name]?.[at + shift] ?? null)] as const,
+    );
     return { ...own, ...Object.fromEntries(columns) };
   };
 

@@ -104,5 +104,6 @@ function figuresOf(perSecond: Traffic): readonly (number | null)[] {
     const ms = latencyQuantileMs(perSecond, share);
     return ms === Infinity ? latencyBoundsMs.at(-1)! : ms;
   };
-  return [perSecond.requests, perSecond.errors, quantile(0.5), quantile(0.95)];
+  const { requests, errors, clientErrors = null, unanswered = 0, waiting = 0 } = perSecond;
+  return [requests, errors, quantile(0.5), quantile(0.95), clientErrors, Math.max(0, unanswered + waiting)];
 }

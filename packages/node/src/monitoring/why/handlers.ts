@@ -17,7 +17,6 @@ interface WhyParts extends WorldParts {
 
 /** Each request holds some megabytes of the log while it runs. Tenants have as many again, so they cannot keep operators out. */
 const requestsMax = 8;
-const trafficMs = 3_600_000;
 
 export function whyHandlers(): Handler<WhyParts>[] {
   const ofTenants = new TenantShares("explanations", { each: 2, all: requestsMax });
@@ -42,7 +41,7 @@ export function whyHandlers(): Handler<WhyParts>[] {
     handle(whyRoutes.routes.explain, (parts, { query, caller }) =>
       inTurn(parts, caller, query.consistency === "stale", async () => {
         const { answerWhy } = await import("./answer-why.ts");
-        const trafficOf = (service: string) => parts.telemetry.ownTraffic(service, trafficMs);
+        const trafficOf = (service: string, lastMs: number) => parts.telemetry.ownTraffic(service, lastMs);
         return answerWhy(parts.store, { thing: query.thing, caller, now: parts.clock(), trafficOf });
       }),
     ),

@@ -88,10 +88,12 @@ describe("a service", () => {
       );
   });
 
-  it("lists a change of its routes in the last hour", async () => {
+  it("shows a route that it has lost in the last hour", async () => {
     const site = await serving();
     await site.deploy(serviceText(1).replace('.com" }', '.com", path = "/shop" }'));
-    expect((await site.ask("shop")).coincidences[0]?.text).toMatch(/changed routes\."web\.example\.com\/shop"/);
+    expect(await site.chain("shop")).toMatch(
+      /^web\.example\.com\/ no longer leads to shop\/web\n.*changed routes\."web\.example\.com\/shop"/,
+    );
   });
 
   it("names the failed health check of a release whose instances had just been restarted at the deadline", async () => {
@@ -146,16 +148,14 @@ describe("a service", () => {
     const accesses = [...(site.log?.values() ?? [])].slice(-3);
     for (const entry of accesses) site.log?.set(entry.index, { ...entry, actor: { name: "n1", role: "member" } });
     await site.fail("web-r1", unready("404"));
-    expect((await site.ask("shop")).coincidences.slice(0, 2).map(({ text }) => text)).toEqual([
-      'files were copied to "data" in shop/web-r1.0, by admin',
-      '"rm" was run in shop/web-r1.0, by admin',
-    ]);
+    expect(await site.chain("shop")).toContain('because most likely files were copied to "data" in shop/web-r1.0\nby admin');
+    expect((await site.ask("shop")).coincidences[0]?.text).toBe('"rm" was run in shop/web-r1.0, by admin');
   });
 
   it("lists a second, independent fault", async () => {
     const site = await serving(serviceText(1) + db);
-    await site.order("ScaleService", "db", { total: 0, floor: 0, cause: "" });
     await site.fail("web-r1", exited(1));
+    await site.order("ScaleService", "db", { total: 0, floor: 0, cause: "" });
     expect((await site.ask("shop")).others.map(({ text }) => text)).toEqual([expect.stringMatching(/^shop\/web answers 503/)]);
   });
 

@@ -148,11 +148,11 @@ undo: aether backup restore --at-index N --only workload/web`);
     expect((await site.ask("web")).cause).toBe("unknown");
   });
 
-  it("names its full folder only if the program says that it has no room", async () => {
+  it("proves its full folder to be the cause only if the program says that it has no room", async () => {
     const site = await running({}, { volumes });
     site.reportAgent("a1", { volumeUsage: [{ volume: "web.0.data", usedBytes: GiB }] });
     await site.fail("web", exited(1));
-    expect(await site.chain("web")).toMatch(/\(unknown\)$/);
+    expect(await site.chain("web")).toContain("because most likely volume web.0.data is full");
     expect(await site.chain("web.0.data")).toBe("volume web.0.data is full: it holds 1 GiB of 1 GiB\n(fault)");
     site.keepLines("web", "write: No space left on device");
     expect(await site.chain("web")).toContain("because volume web.0.data is full");
@@ -195,13 +195,13 @@ describe("a secret", () => {
     );
   });
 
-  it("is only a coincidence for an instance that has never got the new value, or has worked with it", async () => {
+  it("is not proven for an instance that has never got the new value, and no suspect once it has worked with it", async () => {
     const site = await running({}, withPassword);
     site.setSecret("db/password");
     await site.fail("web", unready("status 500"));
     expect(await site.ask("web")).toMatchObject({
-      cause: "unknown",
-      coincidences: [{ text: "the secret db/password was set, by ops" }, {}],
+      cause: "change",
+      certainty: "likely",
     });
     site.failing.clear();
     await site.order("RestartWorkload", "web");
@@ -257,7 +257,7 @@ describe("a service that is used", () => {
     await site.fail("web", exited(127));
     await site.order("StopWorkload", "db");
     const { chain, coincidences } = await site.ask("web");
-    expect([chain[2]?.text, coincidences[0]?.text]).toEqual([expect.stringContaining("set command"), "db is stopped"]);
+    expect([chain[2]?.text, coincidences[0]?.text]).toEqual([expect.stringContaining("set command"), "db was stopped, by ops"]);
   });
 
   it("in a circle ends the chain", async () => {

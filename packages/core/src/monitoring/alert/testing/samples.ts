@@ -22,7 +22,6 @@ export const samples = [
     cause: {
       certainty: "proven",
       chain: [{ relation: "because", text: "a7 was switched off", thing: "agent/a7", at: 1_795_261_500_000, index: 7 }],
-      undo: null,
     },
   }),
   events.SilenceSet.of("*:a7", { until: 1_795_261_500_000, because: "new disks" }),

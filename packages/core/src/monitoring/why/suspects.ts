@@ -1,0 +1,137 @@
+/**
+ * The general rule of `aether why`: of all that has changed around a subject before its failure began, which is the cause?
+ *
+ * 1. What came after the onset is no suspect. Nor is what came before the subject first ran.
+ * 2. A suspect's score is the weight of its kind, times its closeness to the subject. It falls with the time for which the subject still
+ *    worked, and rises if the failure's own words name it.
+ * 3. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
+ *    names it and there is no other suspect. Otherwise it is *likely*.
+ */
+import { deployments } from "../../delivery/deployment/state.ts";
+import { deploymentId } from "../../delivery/release/release.ts";
+import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
+import { serviceIdOf } from "../../network/status/refusals.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { likely, reword, rootOf, type Explanation, type Inquiry } from "./chain.ts";
+import type { Evidence, Onset } from "./evidence.ts";
+import { isHappening, readHappening, type Happening } from "./happenings.ts";
+import { topicOfThing, type Logged } from "./history.ts";
+import type { Link } from "./shapes.ts";
+import { findDependencies, type Tie } from "./dependencies.ts";
+
+interface Suspect {
+  readonly explanation: Explanation;
+  readonly score: number;
+  readonly isNamed: boolean;
+  readonly strength: Evidence["strength"];
+}
+
+const scoresOfEvidence = { circumstantial: 1, direct: 0.8, conclusive: 1.5, outage: 7 };
+const namedFactor = 3;
+/** A suspect's score is halved once the subject has worked with it for so long. After ten minutes a ninth is left. */
+const halvedAfterMs = 10_000;
+const lookBackMs = 3_600_000;
+const scoreMin = 0.1;
+const closeShare = 0.3;
+/** Of one type of event in one topic. A job that runs every minute must not cost more than one that runs every hour. */
+const happeningsMax = 20;
+
+/** A program may reach a limit long after it was set. */
+const limitKeys = /^(?:memory|cpu|disk|timeout|concurrency)/;
+
+/** `things` are NOUN/ID. Undefined if nothing is suspect. */
+export function findCause(
+  things: readonly string[],
+  onset: Onset,
+  evidence: readonly Evidence[],
+  inquiry: Inquiry,
+): Explanation | undefined {
+  const given = evidence.map(({ explanation, strength, keys }): Suspect => {
+    const isNamed = names(onset, explanation, keys);
+    return { explanation, strength, isNamed, score: scoresOfEvidence[strength] * (isNamed ? namedFactor : 1) };
+  });
+  const isGiven = ({ explanation }: Suspect): boolean =>
+    given.some((each) => isSame(rootOf(each.explanation), rootOf(explanation)));
+  const found = listSuspects(things, onset, inquiry).filter((suspect) => !isGiven(suspect));
+  const indexOf = ({ explanation }: Suspect): number => explanation.links[0]?.index ?? 0;
+  const [best, ...others] = [...given, ...found].toSorted((a, b) => b.score - a.score || indexOf(b) - indexOf(a));
+  if (best === undefined) return undefined;
+  const rivals = others.filter(
+    ({ score, explanation }) => score >= closeShare * best.score && !isSame(rootOf(explanation), rootOf(best.explanation)),
+  );
+  // A program may print a harmless variable at each start, so being named proves a variable only if nothing else is suspect.
+  const isUncontested = best.strength === "direct" ? best.isNamed && others.length === 0 : rivals.length === 0;
+  const explanation = { ...best.explanation, rivals: rivals.slice(0, 2).flatMap((rival) => rootOf(rival.explanation) ?? []) };
+  return best.strength !== "circumstantial" && isUncontested ? explanation : likely(explanation);
+}
+
+const isSame = (one?: Link, other?: Link): boolean => one?.index === other?.index && one?.thing === other?.thing;
+
+function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry): readonly Suspect[] {
+  const birth = findBirth(things, inquiry);
+  const earliest = Math.max(birth.at, (onset.workedUntil || onset.at) - lookBackMs);
+  const isInTime = ({ at, index }: Logged): boolean =>
+    at >= earliest && index > birth.index && at <= onset.at && index <= (onset.index ?? Infinity);
+  return [...findDependencies(things, inquiry)].flatMap(([topic, tie]) => {
+    const events = inquiry.history
+      .about(topic)
+      .filter((logged) => logged.index >= tie.since && isHappening(logged) && isInTime(logged));
+    const newest = [...Map.groupBy(events, ({ event }) => event.type).values()].flatMap((ofType) =>
+      ofType.slice(0, happeningsMax),
+    );
+    return newest.flatMap((logged) => {
+      const happening = readHappening(logged, inquiry);
+      const suspect = happening && weigh(happening, logged, tie, onset);
+      return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
+    });
+  });
+}
+
+/** Whether the subject has shown that it works with a change of its own. Its own start only brings to light what was wrong before. */
+function isCleared({ keys, span }: Happening, { event, at, index }: Logged, onset: Onset): boolean {
+  if (event.type === "PlacementMade" || event.type === "WorkloadRestarted" || event.type === "ServiceOrderBegun") return true;
+  if (onset.recurs === true || keys?.some(({ key }) => limitKeys.test(key)) === true) return false;
+  return index < (onset.steadyStart ?? 0) || (keys !== undefined && onset.workedUntil > (span?.until ?? at));
+}
+
+function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Suspect | undefined {
+  const { explanation, weight, keys, span, isFirst } = happening;
+  const { from = logged.at, until = logged.at } = span ?? {};
+  const isNamed = names(onset, explanation, keys);
+  if (from > onset.at || (isFirst === true && tie.isNeeded === true)) return undefined;
+  if (tie.isOwn === true && !isNamed && isCleared(happening, logged, onset)) return undefined;
+  const workedMs = Math.max(0, onset.workedUntil - until);
+  // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
+  const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));
+  const recency = 1 / (1 + Math.sqrt((workedMs + untriedMs / 20) / halvedAfterMs));
+  return {
+    explanation: tie.way === undefined ? explanation : reword(explanation, (text) => `${text} (${tie.way})`),
+    score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
+    isNamed,
+    strength: "circumstantial",
+  };
+}
+
+/** When the first of `things` began to run. What came before is its setup. */
+function findBirth([thing = ""]: readonly string[], { world }: Inquiry): { readonly at: number; readonly index: number } {
+  const id = serviceIdOf(world, topicOfThing(thing).replace(/^work\//, ""));
+  const first = world.get(deployments, deploymentId(id, 1))?.row;
+  if (first !== undefined) return { at: first.timeline.find(({ what }) => what === "completed")?.at ?? first.since, index: 0 };
+  return { at: 0, index: world.get(workloads, id)?.row.created ?? 0 };
+}
+
+/** Whether the failure's words have the name of a changed variable, the path of a secret, or a changed value. */
+function names({ words = "" }: Onset, explanation: Explanation, keys: readonly ChangedKey[] = []): boolean {
+  const output = new Set(wordsOf(words));
+  const terms = keys.flatMap(({ key, before, after }) => {
+    if (key.startsWith("environment.")) return key.slice("environment.".length);
+    const both = new Set(wordsOf(before ?? "").filter((word) => after?.includes(word)));
+    return wordsOf(`${before ?? ""} ${after ?? ""}`).filter(
+      (word) => !both.has(word) && !/^(?:shown|true|false|error)$/i.test(word),
+    );
+  });
+  const secret = /^secret\/(.*\/.*)/.exec(rootOf(explanation)?.thing ?? "")?.[1];
+  return terms.some((term) => output.has(term)) || (secret !== undefined && words.includes(secret));
+}
+
+const wordsOf = (text: string): readonly string[] => text.match(/\w{4,}/g) ?? [];
