@@ -54,7 +54,7 @@ class Member {
   }
 
   #list(path: string): readonly Buffer[] {
-    if (path.startsWith("/v1/outages")) throw new Failure(exit.notFound, `there is nothing at ${path}`, "", "not_found");
+    if (path.startsWith("/v1/findings/outages")) throw new Failure(exit.notFound, `there is nothing at ${path}`, "", "not_found");
     const volumes = [...disks, "create"].map((id) => ({ id, inUse: this.state === "running", workload: "db" }));
     return [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
   }

@@ -561,11 +561,9 @@ export const clientRoutes = {
     check: "POST /v1/nodes/{name}/check",
     fix: "POST /v1/nodes/{name}/fix",
   },
-  outages: {
-    list: "GET /v1/outages",
-  },
   findings: {
     list: "GET /v1/findings",
+    outages: "GET /v1/findings/outages",
   },
   verdict: {
     get: "GET /v1/verdict",
@@ -731,7 +729,6 @@ export interface DeclaredGroups {
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   hostChecks: typeof import("../maintenance/host-check/routes.ts").hostCheckRoutes;
-  outages: typeof import("../delivery/outage/routes.ts").outageRoutes;
   findings: typeof import("../monitoring/finding/routes.ts").findingRoutes;
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;

@@ -7,7 +7,6 @@ import { cloudCertificate } from "./cloud-certificate/cloud-certificate.ts";
 import { endpoint, feed, serviceAddress } from "./discovery/nouns.ts";
 import { balancer } from "./ingress/balancer.ts";
 import { entrance } from "./ingress/entrance.ts";
-import { outageRoutes } from "./outage/routes.ts";
 import { routePasswordGrant } from "./routing/passwords.ts";
 import { routing } from "./routing/routing.ts";
 import { vmRoute } from "./vm-route/vm-route.ts";
@@ -28,6 +27,5 @@ export const deliveryDomain: Domain = {
     appService,
     deployment,
   ],
-  routes: [outageRoutes],
   secretGrants: [certificateGrant, routePasswordGrant],
 };

@@ -31,6 +31,12 @@ export interface Finding {
   readonly action?: ApiAction;
 }
 
+/** Where a finding comes from. One that planned work causes is a warning at most. */
+export interface Trace {
+  readonly origin: string;
+  readonly isPlanned?: boolean;
+}
+
 export interface Condition<R = unknown> {
   /** Of its rule: lower-case words and hyphens. */
   readonly name: string;
@@ -39,6 +45,8 @@ export interface Condition<R = unknown> {
   readonly severity: Severity;
   /** Default: "other". */
   readonly effect?: Effect;
+  /** Asked only for a subject with a finding. */
+  readonly trace?: (world: World, id: string, now: number) => Trace;
   /** How long it must hold before the alert fires. */
   readonly forMs: number;
   /** While it holds or is unknown it is also checked this often: for one that time alone can end or decide. */
@@ -57,6 +65,9 @@ export interface Condition<R = unknown> {
 
 /** The origin of all that follows from the loss of this node. */
 export const nodeOrigin = (node: string): string => `node/${node}`;
+
+/** The `trace` of a condition about a lost node. */
+export const traceToNode = (_world: World, node: string): Trace => ({ origin: nodeOrigin(node) });
 
 export const post = (label: string, path: string, body: ApiAction["body"] = null, asks: string | null = null): ApiAction => ({
   label,

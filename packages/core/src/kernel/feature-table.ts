@@ -213,6 +213,7 @@ export const featureTable = {
   // Release 0.8.0
   servedProgram: { level: 8, title: "cloud machines that have a login and fetch Aether from the members" },
   findings: { level: 8, title: "findings with their onset, effect and remedies" },
+  trafficRules: { level: 8, title: "alert rules on the errors and latency of services" },
   packages: { level: 8, title: "packages" },
   createdResources: { level: 8, title: "load balancers that Aether creates" },
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },

@@ -44,6 +44,7 @@ export const monitoringModule = defineModule({
       sight: observer,
       agents,
       samples: watching.telemetry.feed,
+      onTraffic: watching.telemetry.onTraffic,
     });
     return {
       // Controllers ask agents through the metrics, which time the auctions.

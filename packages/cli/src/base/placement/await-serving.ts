@@ -1,6 +1,6 @@
 /** The end of every restore: it waits until visitors are served, or says what is still down. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Outage } from "@aether/core/internal/delivery/outage/find";
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Api } from "../context/api.ts";
 import { allItems, listRoute } from "../context/list-items.ts";
 import { Failure, exit } from "../terminal/failure.ts";
@@ -24,7 +24,7 @@ const failingMs = 30_000;
 const pollMs = 250;
 const shownMax = 50;
 
-const outagesRoute = listRoute("outages", "list", "outages", ({ id }) => id);
+const outagesRoute = listRoute("findings", "outages", "outages", ({ id }) => id);
 
 export async function readOutages(api: Api, volume?: string): Promise<readonly Outage[]> {
   return (await allItems(api, outagesRoute, { where: { volume } })).items;

@@ -5,11 +5,12 @@ import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/wor
 import { printable } from "../terminal/printable.ts";
 import type { Paint } from "../terminal/shell.ts";
 import { humanDuration, type Column } from "../terminal/table.ts";
+import type { ListedFindings } from "@aether/core/internal/monitoring/alert/events";
 
 export function paintState(state: string, paint: Paint, text = state): string {
   if (["running", "succeeded", "scheduled"].includes(state)) return paint("green", text);
   if (["stopped", "removed"].includes(state)) return paint("dim", text);
-  return paint(["failed", "refused", "degraded"].includes(state) ? "red" : "yellow", text);
+  return paint(["failed", "failing", "refused", "degraded"].includes(state) ? "red" : "yellow", text);
 }
 
 export const ageText = (since: number): string => humanDuration(Math.max(0, Date.now() - since));
@@ -49,3 +50,10 @@ export const instanceColumns = (rows: readonly InstanceShown[], paint: Paint): r
   { title: "AUCTION", cell: ({ auction }) => auction, wide: true },
   { title: "PLACEMENT", cell: ({ placement }) => placement, wide: true },
 ];
+
+/** The rule of each row's worst finding. Without one in the list, only `-o wide` shows the column. */
+export const findingColumn = <Row extends { readonly findings?: ListedFindings }>(rows: readonly Row[]): Column<Row> => ({
+  title: "TROUBLE",
+  cell: ({ findings }) => printable(findings?.[0]?.rule ?? ""),
+  wide: rows.every(({ findings }) => findings === undefined),
+});

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import type { Outage } from "@aether/core/internal/delivery/outage/find";
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";

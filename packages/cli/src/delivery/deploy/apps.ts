@@ -13,6 +13,7 @@ import { jobsTable } from "./jobs.ts";
 import { readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
 import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
+import { shownServiceState, describeProblem } from "@aether/core/internal/monitoring/finding/shown-state";
 
 /** `aether app list` and `aether app show NAME`. */
 export const run: Run = (call, shell) =>
@@ -40,17 +41,19 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-function shownState({ state, failing, isInMaintenance }: ServiceShown): string {
-  const shown = failing === undefined ? state : "failing";
-  if (isInMaintenance !== true) return shown;
+function shownState(service: ServiceShown): string {
+  const shown = shownServiceState(service);
+  if (service.isInMaintenance !== true) return shown;
   return shown === "running" ? "in maintenance" : `${shown}, in maintenance`;
 }
 
-const problemOf = ({ trouble, failing }: ServiceShown): string => printable(failing?.reason ?? trouble ?? "");
+const problemOf = (service: ServiceShown): string => printable(describeProblem(service) ?? "");
 
 /** Below the table, because the addresses leave a sentence no room in it. */
 function problemsText(list: readonly ServiceShown[]): string {
-  const affected = list.filter((one) => one.failing !== undefined || (one.state === "degraded" && one.trouble !== null));
+  const affected = list.filter(
+    (one) => (one.failing ?? one.findings) !== undefined || (one.state === "degraded" && one.trouble !== null),
+  );
   const lines = affected.map((one) => `${one.fullName ?? one.name}: ${problemOf(one)}\n`);
   return lines.length === 0 ? "" : `\n${lines.join("")}`;
 }

@@ -35,8 +35,8 @@ import { checkLocalArtifact, pinnedSpec, readClusterFacts } from "../../workload
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
-import { followUndeployedRoutes } from "./follow-routes.ts";
-import { followToConclusion } from "./follow.ts";
+import { followUndeployedRoutes, warnOfClosedRoutes } from "./follow-routes.ts";
+import { followToConclusion, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
 import { withApplications } from "./targets.ts";
@@ -99,18 +99,29 @@ export const run: Run = async (call, shell) => {
     };
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
-    const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
     const lines = [...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
-    if (!isDry) await followUndeployedRoutes({ connection, call, shell }, plan);
-    if (isDry || ids.length === 0) {
-      const words = (isDry ? blueprintText(preview) + stakesText(stakes) : "") + lines;
-      printResult(call, shell, isDry ? { ...result, preview } : { ...result, deployments: [] }, words);
+    if (isDry) {
+      printResult(call, shell, { ...result, preview }, blueprintText(preview) + stakesText(stakes) + lines);
       return exit.done;
     }
-    shell.err(`${lines}\n`);
-    return followToConclusion({ connection, call, shell }, ids, call.switched("wait") ? "end" : "rest", result);
+    const code = await followPlan({ connection, call, shell }, result, lines);
+    const hasPasswords = request.services.some(({ content }) => content.routes.some((route) => "passwordSecret" in route));
+    if (hasPasswords) await warnOfClosedRoutes({ connection, call, shell }, plan);
+    return code;
   });
 };
+
+async function followPlan(following: Following, result: Pick<DeployPlan, "services">, lines: string): Promise<number> {
+  const { call, shell } = following;
+  await followUndeployedRoutes(following, result);
+  const ids = result.services.flatMap(({ deployment }) => deployment ?? []);
+  if (ids.length === 0) {
+    printResult(call, shell, { ...result, deployments: [] }, lines);
+    return exit.done;
+  }
+  shell.err(`${lines}\n`);
+  return followToConclusion(following, ids, call.switched("wait") ? "end" : "rest", result);
+}
 
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
 

@@ -1,15 +1,18 @@
 /** Waits until the entrances serve the routes of services that have no deployment to follow. A new password protects nothing before that. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { DeployPlan, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isForward } from "@aether/core/internal/delivery/deployment/transitions";
 import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
 import { describeRouteLag } from "@aether/core/internal/delivery/routing/route-lag";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import { nullIfNotFound } from "../../base/placement/read.ts";
+import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import type { Following } from "./follow.ts";
 import { readRoutings, readService, readServices } from "./targets.ts";
+import { readOutages } from "../../base/placement/await-serving.ts";
+import { printable } from "../../base/terminal/printable.ts";
 
 /** Longer than a silent entrance takes to count as lost. */
 const usualMs = 90_000;
@@ -17,6 +20,7 @@ const usualMs = 90_000;
 const noteAfterMs = 3_000;
 /** The wait for unchanged public routes, which covers the usual lag after a change of instances. */
 const unchangedMs = 2_000;
+const passwordsMs = 1_500;
 
 type ServiceTest = (service: ServiceShown) => boolean;
 
@@ -81,6 +85,21 @@ export async function followRoutes(
       `warning: the entrance ${node} is lost. If it still runs, it serves its earlier routes, without a new password or allow list; ` +
         "see: aether ingress list\n",
     );
+}
+
+/**
+ * Only the entrances read a route's passwords, and they do so after they have confirmed the route. So this waits a moment for their
+ * reports. Members of 0.7.0 give no answer.
+ */
+export async function warnOfClosedRoutes(
+  { connection, call, shell }: Following,
+  plan: Pick<DeployPlan, "services">,
+): Promise<void> {
+  if (call.switched("detach")) return;
+  await sleep(passwordsMs);
+  for (const { id, rule, why, command } of (await orNull(readOutages(connection.api))) ?? [])
+    if (rule === "route-closed" && plan.services.some(({ name }) => name === id))
+      shell.err(`warning: ${printable(why)}; give it lines USER:PASSWORD: ${printable(command)}\n`);
 }
 
 async function listLagging(api: Api, isMeant: ServiceTest): Promise<{ lagging: ServiceShown[]; hasRoutes: boolean }> {

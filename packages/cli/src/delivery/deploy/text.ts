@@ -249,7 +249,7 @@ export function releaseText({ release, version }: { readonly release: number | n
 /** Colours the state of a deployment or a service, or the verdict of a comparison. Every word that is not listed here is yellow. */
 export function paintState(state: string, paint: Paint): string {
   if (["completed", "running", "fine"].includes(state)) return paint("green", state);
-  if (["rolling-back", "rolled-back", "failed", "failing", "degraded", "broken", "worse"].includes(state))
+  if (["rolling-back", "rolled-back", "failed", "failing", "down", "unreachable", "degraded", "broken", "worse"].includes(state))
     return paint("red", state);
   return paint("yellow", state);
 }

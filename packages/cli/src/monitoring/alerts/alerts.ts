@@ -18,9 +18,14 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { formatWhy } from "../why/why-text.ts";
 import { hinted, nearRule } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
+import type { Remedy } from "@aether/core/internal/kernel/remedy";
+import { orderByEffect } from "@aether/core/internal/monitoring/finding/order";
 
 export const paintSeverity = (severity: string, paint: Paint): string =>
   paint(severity === "critical" ? "red" : "yellow", severity);
+
+/** A member of 0.7.0 gives only the first. */
+export const remediesOf = ({ next, remedies }: Pick<AlertShown, "next" | "remedies">): readonly Remedy[] => remedies ?? [next];
 
 const ago = (at: number): string => spanText(Math.max(0, Date.now() - at));
 
@@ -56,7 +61,8 @@ export const list = withAlerts(async (api, call, shell) => {
     { title: "WHAT", cell: ({ summary }) => printable(summary), long: "wrap", narrowsFirst: true },
     { title: "NEXT", cell: ({ next }) => printable(next.command), wide: true },
   ];
-  printResult(call, shell, answer, table(columns, answer.alerts, call, shell, "no alert fires"));
+  const rows = orderByEffect(answer.alerts).toSorted((a, b) => Number(a.silenced) - Number(b.silenced));
+  printResult(call, shell, answer, table(columns, rows, call, shell, "no alert fires"));
   return exit.done;
 });
 
@@ -71,13 +77,16 @@ export const show = withAlerts(async (api, call, shell) => {
   const alert = await resolveAlertId(api, call)
     .then((id) => clientOf(api).alerts.get(id, { query: readQuery(call) }))
     .catch(hinted(() => nearRule(api, parsePattern(call))));
-  const { id, severity, summary, since, resolved, acknowledged, next, subjects, silences, episodes, flapping } = alert;
+  const { id, severity, summary, onset = alert.since, resolved, acknowledged, subjects, silences, episodes, flapping } = alert;
   const note = (text: string): string => (text === "" ? "" : `: ${text}`);
   const facts = [
     ["what", summary],
-    ["since", `${momentText(since)} (${ago(since)} ago)`],
+    ["since", `${momentText(onset)} (${ago(onset)} ago)`],
     ...(resolved === null
-      ? [["next", `${next.when}: ${next.command}`]]
+      ? remediesOf(alert).flatMap(({ when, command, cost }, place) => [
+          [place === 0 ? "next" : "or", `${when}: ${command}`],
+          ...(cost === undefined ? [] : [["it costs", cost.text]]),
+        ])
       : [["resolved", `${momentText(resolved.at)}${endings[resolved.why]}`]]),
     ...(subjects.length === 0 ? [] : [["subjects", subjects.join(", ")]]),
     ...(acknowledged === null

@@ -1,5 +1,5 @@
 /** `aether health` and `aether alert …`, as data. */
-import { measureNames } from "@aether/core/internal/monitoring/telemetry/measures";
+import { measureNames, ruleMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
 import { allOutputs, duration, reason, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
@@ -169,17 +169,20 @@ export const alertCommands: readonly CommandSpec[] = [
     summary: "Add a rule, or change one",
     about:
       "What you do not name stays as it is. Levels are in the measure's unit: percent\n" +
-      "(80 or 80%), °C or a count. `none` removes a level, a group or --subjects.",
+      "(80 or 80%), °C or a count. `none` removes a level, a group or --subjects.\n" +
+      "`errors` (percent) and `latency` (milliseconds) are measures of services.",
     examples: [
       { line: "aether alert rule set cpu --off", about: "switch a built-in rule off" },
       { line: "aether alert rule set node-lost --for 5m --severity critical", about: "change one" },
       { line: "aether alert rule set hot --above temperature --warning 75 --critical 90 --band 5", about: "" },
+      { line: "aether alert rule set errors --above errors --warning 5% --subjects 'shop/*'", about: "" },
+      { line: "aether alert rule set slow --above latency --warning 500 --subjects shop/web", about: "" },
       { line: "aether alert rule set leak --rises memory --warning 30 --over 1h --pool web", about: "" },
       { line: "aether alert rule set shop --condition workload-failing --subjects 'shop-*' --for 1m", about: "" },
     ],
     args: [ruleName],
     flags: [
-      { ...text("above", "MEASURE", "fire when it reaches a level"), completion: measureNames },
+      { ...text("above", "MEASURE", "fire when it reaches a level"), completion: ruleMeasureNames },
       { ...text("below", "MEASURE", "fire when it falls to a level"), completion: measureNames },
       { ...text("rises", "MEASURE", "fire when it rises by so much within --over"), completion: measureNames },
       { ...text("falls", "MEASURE", "fire when it falls by so much within --over"), completion: measureNames },

@@ -336,7 +336,7 @@ const stories: readonly (readonly [
     [sample("InstanceConditionRaised")],
     sample("InstanceConditionResolved"),
   ],
-  ["routes-unserved:shop warning", "aether ingress open NODE", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
+  ["routes-unserved:shop warning", "aether ingress open a1", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
   [
     "feed-failing:office warning",
     "aether service feed list",

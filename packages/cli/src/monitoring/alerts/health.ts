@@ -16,8 +16,9 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { type Shell, type Paint } from "../../base/terminal/shell.ts";
-import { paintSeverity } from "./alerts.ts";
+import { paintSeverity, remediesOf } from "./alerts.ts";
 import { viewWithMachines, type MachinesView, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
+import { groupByOrigin } from "@aether/core/internal/monitoring/finding/order";
 
 /** Members take about this long to notice one that has just died. */
 const noticeMs = 5_000;
@@ -63,9 +64,10 @@ async function fetchHealth(
 /** Without a quorum no member knows which machines are deleted, and what it advises for single members cannot be done. */
 function withAdvice(reasons: readonly Reason[], advice: QuorumAdvice | null): readonly Reason[] {
   if (advice === null) return reasons;
+  const { next, remedies = [] } = buildReason("no-quorum", "critical", advice);
   return reasons.map((reason) => {
-    if (reason.rule === "no-quorum") return { ...reason, summary: `${reason.summary}; ${advice.summary}`, next: advice.next };
-    return reason.rule === "member-down" && advice.isLost ? { ...reason, next: advice.next } : reason;
+    if (reason.rule === "no-quorum") return { ...reason, summary: `${reason.summary}; ${advice.summary}`, next, remedies };
+    return reason.rule === "member-down" && advice.isLost ? { ...reason, next, remedies } : reason;
   });
 }
 
@@ -131,6 +133,7 @@ function ownReasons({ digests, members }: ClusterView): readonly Reason[] {
           buildReason("states-differ", "critical", {
             summary: `the members' states differ at index ${digests.index}`,
             next,
+            effect: "data",
             needsPerson: true,
           }),
         ]
@@ -153,14 +156,25 @@ function render({ cluster, status, headline, reasons }: Verdict, paint: Paint): 
     critical: paint("red", "is in trouble"),
     down: paint("red", "is DOWN"),
   };
-  const lines = reasons.flatMap(({ severity, summary, next, needsPerson, acknowledged }) => {
-    const marks = [needsPerson ? "waits for a person" : [], acknowledged ? "acknowledged" : []].flat();
-    return [
-      `${paintSeverity(severity, paint)}: ${printable(summary)}${marks.length === 0 ? "" : ` [${marks.join(", ")}]`}`,
-      `  ${printable(next.when)}: ${paint("bold", printable(next.command))}`,
-    ];
-  });
+  const lines = groupByOrigin(reasons).flatMap((group) => formatGroup(group, paint));
   return [`cluster ${cluster} ${words[status]}: ${printable(headline)}`, ...(lines.length === 0 ? [] : ["", ...lines])].join(
     "\n",
   );
+}
+
+/** The first reason speaks for all that have its cause. Another adds a remedy only if it waits for a person. */
+function formatGroup(group: readonly Reason[], paint: Paint): readonly string[] {
+  const printed = new Set<string>();
+  return group.flatMap((reason, place) => {
+    const { severity, summary, needsPerson, acknowledged } = reason;
+    const marks = [needsPerson ? "waits for a person" : [], acknowledged ? "acknowledged" : []].flat();
+    const title = `${paintSeverity(severity, paint)}: ${printable(summary)}${marks.length === 0 ? "" : ` [${marks.join(", ")}]`}`;
+    const remedies = place === 0 || needsPerson ? remediesOf(reason).filter(({ command }) => !printed.has(command)) : [];
+    for (const { command } of remedies) printed.add(command);
+    const steps = remedies.flatMap(({ when, command, cost }) => [
+      `  ${printable(when)}: ${paint("bold", printable(command))}`,
+      ...(cost === undefined ? [] : [`    it costs ${printable(cost.text)}`]),
+    ]);
+    return place === 0 ? [title, ...steps] : [`  also ${title}`, ...steps.map((step) => `  ${step}`)];
+  });
 }

@@ -1,5 +1,5 @@
 /** Brings lost volumes back, after the loss of a node or of a whole cluster. A volume that fails holds up no other. */
-import type { Outage } from "@aether/core/internal/delivery/outage/find";
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";

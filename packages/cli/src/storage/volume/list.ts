@@ -16,6 +16,7 @@ import { warningsOf } from "./backup-text.ts";
 import { mayLoseCell } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
+import { findingColumn } from "../../base/placement/text.ts";
 
 type Row = VolumeShown & { readonly backup: CatalogShown | null };
 
@@ -38,6 +39,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
+  findingColumn(rows),
 ];
 
 /** `aether volume list [WORKLOAD]`. */

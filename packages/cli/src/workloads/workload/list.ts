@@ -4,7 +4,7 @@ import { changeLines, poll } from "../../base/context/poll.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
 import { workloadsRoute } from "../../base/placement/read.ts";
-import { ageText, paintState, reasonsText } from "../../base/placement/text.ts";
+import { ageText, paintState, reasonsText, findingColumn } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -13,6 +13,7 @@ import type { Paint, Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { withWorkloads } from "./with-workloads.ts";
 import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
+import { shownState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 type List = readonly WorkloadSummary[];
 
@@ -38,7 +39,7 @@ const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] =
   { title: "NAME", cell: nameCell(list, ({ name }) => name), long: "cut" },
   { title: "TYPE", cell: ({ type }) => type, spare: 1 },
   { title: "KIND", cell: ({ kind }) => kind, spare: 3 },
-  { title: "STATE", cell: ({ state }) => paintState(state, paint) },
+  { title: "STATE", cell: (one) => paintState(shownState(one), paint) },
   {
     title: "LAST RUN",
     cell: (one) => {
@@ -54,6 +55,7 @@ const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] =
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   { title: "LABELS", cell: ({ labels }) => labelsText(labels), wide: true },
   { title: "WAITING", cell: ({ waiting }) => (waiting === null ? "" : reasonsText(waiting)), wide: true },
+  findingColumn(list),
 ];
 
 function nodeText({ node, desired }: List[number]): string {
@@ -73,7 +75,7 @@ async function watch(read: () => Promise<List>, call: Invocation, shell: Shell):
 }
 
 const needsAttention = (one: WorkloadSummary): number =>
-  Number(["waiting", "degraded", "failed"].includes(lastRun(one) ?? one.state));
+  Number(["waiting", "degraded", "failed", "failing"].includes(lastRun(one) ?? shownState(one)));
 
 function renderScreen(list: List, call: Invocation, shell: Shell): string {
   const room = rowsOnScreen(shell);

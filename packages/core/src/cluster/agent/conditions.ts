@@ -1,5 +1,5 @@
 /** The alert conditions of agents. */
-import type { Condition } from "../../kernel/condition.ts";
+import { traceToNode, type Condition } from "../../kernel/condition.ts";
 import { members } from "../member/state.ts";
 import { diskFull, whyDiskIsFull } from "./full-disk.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
@@ -12,6 +12,8 @@ export const nodeLost: Condition<AgentRow> = {
   about: "an agent that is on duty has been silent for 30 s",
   severity: "warning",
   forMs: 0,
+  trace: traceToNode,
+  effect: "redundancy",
   check(row, name, world) {
     const deleted = row.managed ? describeDeletedMachine(world, name) : undefined;
     if (deleted !== undefined) return deleted;
@@ -36,6 +38,7 @@ export const nodeCloned: Condition<AgentRow> = {
   about: "two machines run with the key of one agent",
   severity: "critical",
   forMs: 0,
+  effect: "data",
   check(row, name) {
     if (agentLifecycle(row) !== "active" || !isNameShared(row.report?.state)) return null;
     return {

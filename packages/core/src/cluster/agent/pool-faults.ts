@@ -30,6 +30,7 @@ export const snapshotOverflowed: Condition<AgentRow> = {
   about: "an LVM snapshot has run out of room, and its content is lost",
   severity: "warning",
   forMs: 0,
+  effect: "redundancy",
   check(row, node) {
     const [volume, name] =
       poolFaultsOf(row)

@@ -12,6 +12,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     about: "the cluster's backups fail",
     severity: "critical",
     forMs: 300_000,
+    effect: "redundancy",
     check: ({ failed }) =>
       failed && {
         summary: `backups fail: ${reason(failed)}`,
@@ -25,6 +26,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     about: "backups do not reach the remote",
     severity: "warning",
     forMs: 900_000,
+    effect: "redundancy",
     check({ pushFailed }, _name, world) {
       const cluster = theCluster(world)?.row;
       // The failure stays in the row when the remote is taken out of the configuration.
@@ -43,6 +45,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     about: "the bytes of artifacts do not reach the backups' remote",
     severity: "warning",
     forMs: 900_000,
+    effect: "redundancy",
     check: ({ artifactsFault }) =>
       artifactsFault === undefined
         ? null
@@ -57,6 +60,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     about: "the last drill could not restore a backup",
     severity: "warning",
     forMs: 0,
+    effect: "redundancy",
     check: ({ drill }) =>
       drill === null || drill.sound
         ? null

@@ -1,5 +1,5 @@
 /** The alert condition for a node whose machine the cloud does not create. */
-import type { Condition } from "../../kernel/condition.ts";
+import { traceToNode, type Condition } from "../../kernel/condition.ts";
 import { members } from "../member/state.ts";
 import { agents } from "../agent/state.ts";
 import { waits, type CloudInstanceRow } from "./state.ts";
@@ -9,6 +9,8 @@ export const cloudInstanceHeld: Condition<CloudInstanceRow> = {
   about: "the cloud gives no machine for a node that is wanted",
   severity: "warning",
   forMs: 0,
+  trace: traceToNode,
+  effect: "redundancy",
   recheckMs: 30_000,
   check(row, node, world) {
     const isWanted = (row.agent === undefined ? world.get(members, node) : world.get(agents, node))?.row.left === false;

@@ -7,6 +7,7 @@ export const agentsUnreported: Condition<GenerationRow> = {
   about: "nothing is placed after a recovery, because agents have not said what runs on them",
   severity: "critical",
   forMs: 120_000,
+  effect: "visitors",
   check: ({ settled }, id) =>
     settled || id !== generationId
       ? null

@@ -1,6 +1,6 @@
 /** What can be wrong with members, as far as the rows show it. */
 import { theCluster } from "../cluster/state.ts";
-import { post, type Condition, type Finding } from "../../kernel/condition.ts";
+import { nodeOrigin, post, type Condition, type Finding } from "../../kernel/condition.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
 import type { World } from "../../kernel/world.ts";
 import { targets } from "../../maintenance/operation/state.ts";
@@ -24,7 +24,7 @@ export const memberDown: Condition<NodeRow> = {
 };
 
 /** A reboot or a planned replacement suppresses the alert only until its deadline, when the row leaves this state. */
-const isDownOnPurpose = (world: World, name: string): boolean =>
+export const isDownOnPurpose = (world: World, name: string): boolean =>
   world.get(nodeReboots, name)?.row.state === "rebooting" ||
   world.countBy(targets, "node", `${name}/down`) > 0 ||
   isBeingReplaced(world, name);
@@ -40,7 +40,8 @@ export const isSilent = ({ contact }: NodeRow): boolean => contact === "suspecte
 
 export function describeSilentMember(world: World, name: string, hasQuorum = true): Finding {
   const ofMachine = hasQuorum ? describeMissingMachine(world, name) : undefined;
-  return ofMachine ?? downFinding(name, theCluster(world)?.row.provider ?? "local", hasQuorum);
+  const finding = ofMachine ?? downFinding(name, theCluster(world)?.row.provider ?? "local", hasQuorum);
+  return { ...finding, effect: "redundancy", origin: nodeOrigin(name) };
 }
 
 /** Undefined unless the member lacks a cloud machine that could be switched on. */
@@ -87,7 +88,14 @@ export function marginFinding(voters: number, silent: readonly string[]): Findin
 export function describeMargin(world: World, voters: number, silent: readonly string[]): Finding | null {
   const margin = marginFinding(voters, silent);
   const [missing] = silent.flatMap((name) => describeMissingMachine(world, name) ?? []);
-  return margin === null || missing === undefined ? margin : { ...margin, next: missing.next };
+  if (margin === null) return null;
+  return {
+    ...margin,
+    ...(missing && { next: missing.next }),
+    ...(silent.every((name) => isDownOnPurpose(world, name)) && { severity: "warning" }),
+    effect: "redundancy",
+    origin: nodeOrigin(silent.join()),
+  };
 }
 
 export const quorumMargin: Condition = {

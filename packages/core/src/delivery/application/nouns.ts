@@ -7,6 +7,7 @@ import { deployments, evolveDeployment } from "../deployment/state.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { renderServiceName } from "../../workloads/names/view.ts";
 import { scalingRoutes } from "../scaling/routes.ts";
+import { serviceDown } from "./conditions.ts";
 import { deployRule } from "./deploy-rule.ts";
 import { serviceEvents } from "./events.ts";
 import { serviceBackup } from "./restore.ts";
@@ -30,6 +31,7 @@ export const appService = defineNoun({
   broadcast: { render: renderServiceName },
   routes: [applicationRoutes, scalingRoutes, stopRoutes, renameRoutes],
   backup: serviceBackup,
+  conditions: [serviceDown],
 });
 
 export const deployment = defineNoun({

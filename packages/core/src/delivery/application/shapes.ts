@@ -10,6 +10,7 @@ import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
 import { Renamed } from "../rename/commands.ts";
 import { OrderKind } from "./events.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
 
 const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);
@@ -187,6 +188,7 @@ export const ServiceShown = named(
     trouble: maybe(Text),
     /** An instance is in a crash loop or has failed, whatever `state` says. Commands and the dashboard then show the state as "failing". */
     failing: Schema.optionalKey(Schema.Struct({ reason: Text, lastLines: Schema.optionalKey(LastLinesShown) })),
+    findings: Schema.optionalKey(ListedFindings),
     routes: Schema.Array(Route),
     /** Its routes as they are reached through the first entrance. */
     addresses: Texts,

@@ -16,12 +16,13 @@ import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
 import { computeSides, type Side, type Sides } from "./sides.ts";
-import type { Service } from "./state.ts";
+import { services, type Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
 import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts";
 import { grantedAccess } from "../../workloads/host-grant/state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
+import { findingsField } from "../../monitoring/alert/state.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -58,6 +59,11 @@ export function showService(world: World, service: Service, now: number): Servic
     ...(service.row.settings.minAvailable !== null && { minAvailable: service.row.settings.minAvailable }),
     trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),
     ...(failing && { failing }),
+    ...findingsField(world, [
+      [services.name, service.id],
+      [routings.name, service.id],
+      ...sides.running.map(({ workload }) => ["workload", workload] as const),
+    ]),
     routes,
     addresses: routeAddresses(world, routes),
     sides: sides.running.map((side) => showSide(side, sides)),

@@ -11,6 +11,7 @@ export const certificateEnding: Condition<CertificateRow> = {
   about: "a host has no valid certificate, or one that ends soon",
   severity: "warning",
   forMs: 600_000,
+  dueTimes: certificateTimes,
   check(row, host, world, now) {
     if (row.retiredAt !== undefined) return null;
     const finding = row.source === "secret" ? checkGiven(row, host, now) : checkIssued(row, host, now);
@@ -29,6 +30,7 @@ function checkIssued({ issued, failure }: CertificateRow, host: string, now: num
   const fact = issued === null ? `${host} has no certificate` : `the certificate of ${host} ends on ${dayText(issued.notAfter)}`;
   return {
     summary: failure === null ? fact : `${fact}: ${failure.message}`,
+    ...(left <= 0 && { effect: "visitors" }),
     severity: issued !== null && left < 1 / 12 ? "critical" : "warning",
     next: { when: "fix the cause, then", command: `aether ingress tls renew ${host.includes("*") ? quoted(host) : host}` },
     needsPerson: true,
@@ -46,7 +48,8 @@ function checkGiven(row: CertificateRow, host: string, now: number): Finding | "
   if (inspection === null) return row.inspected === undefined ? null : "unknown";
   const next = { when: "with a new certificate and its key", command: `aether secret set ${shellWord(pathOf(row.secret))} -` };
   const fault = givenFault(inspection, host, now);
-  if (fault !== null) return { summary: `the certificate for ${host} ${fault}`, severity: "critical", next, needsPerson: true };
+  if (fault !== null)
+    return { summary: `the certificate for ${host} ${fault}`, severity: "critical", effect: "visitors", next, needsPerson: true };
   if (inspection.kind !== "read") return null;
 
   const lifeMs = inspection.notAfter - inspection.notBefore;
@@ -58,4 +61,12 @@ function checkGiven(row: CertificateRow, host: string, now: number): Finding | "
     next,
     needsPerson: true,
   };
+}
+
+/** When the certificate begins, is worth a warning, becomes critical, and ends. */
+function certificateTimes(row: CertificateRow): readonly number[] {
+  const known = row.source === "secret" ? inspectionOf(row) : row.issued;
+  if (known === null || !("notAfter" in known)) return [];
+  const lifeMs = known.notAfter - known.notBefore;
+  return [lifeMs, lifeMs / 4, warningMsMax, lifeMs / 12, criticalMsMax, 0].map((leftMs) => known.notAfter - leftMs);
 }

@@ -4,7 +4,7 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import { cloudCertificateController, cloudCertificateRules } from "./decide.ts";
 import { cloudCertificateEvents } from "./events.ts";
-import { cloudCertificateProblem } from "./show.ts";
+import { overdueMs, cloudCertificateProblem } from "./show.ts";
 import { cloudCertificates, evolveCloudCertificate, type CloudCertificateRow } from "./state.ts";
 
 const cloudCertificateStuck: Condition<CloudCertificateRow> = {
@@ -12,6 +12,7 @@ const cloudCertificateStuck: Condition<CloudCertificateRow> = {
   about: "a cloud's certificate is not issued, attached, renewed or deleted",
   severity: "warning",
   forMs: 600_000,
+  dueTimes: ({ status }) => (status?.certificate?.notAfter == null ? [] : [status.certificate.notAfter - overdueMs]),
   check(row, host, world, now) {
     const problem = cloudCertificateProblem(world, host, row, now);
     if (problem === "") return null;

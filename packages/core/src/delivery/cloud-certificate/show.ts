@@ -4,7 +4,7 @@ import type { World } from "../../kernel/world.ts";
 import { isKeptForHandover, type CloudCertificateRow } from "./state.ts";
 
 /** The vendors begin to renew 30 days or more before the end. */
-const overdueMs = 14 * 86_400_000;
+export const overdueMs = 14 * 86_400_000;
 
 export function cloudCertificateState({ status, request }: CloudCertificateRow): "pending" | "issued" | "renewing" | "failed" {
   if (status === null) return "pending";

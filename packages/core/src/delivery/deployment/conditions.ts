@@ -34,6 +34,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
     about: "a service's newest deployment could neither go on nor go back",
     severity: "critical",
     forMs: 0,
+    effect: "visitors",
     recheckMs: 10_000,
     check: ({ state, reason }, id, world) =>
       state === "failed" && deploymentsOf(world, serviceOf(id))[0]?.id === id

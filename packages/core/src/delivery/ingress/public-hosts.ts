@@ -27,6 +27,7 @@ export const entranceAddressChanged: Condition<EntranceRow> = {
   about: "the public address of an entrance without a load balancer has changed in the last hour",
   severity: "warning",
   forMs: 0,
+  effect: "visitors",
   recheckMs: 60_000,
   check: (row, node, world, now) => {
     const change = findAddressChange(world, node, row);

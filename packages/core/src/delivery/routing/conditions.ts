@@ -1,19 +1,79 @@
-import { entrances } from "../ingress/state.ts";
-import type { Condition } from "../../kernel/condition.ts";
+/** What keeps visitors from a service's routes, whatever its instances do. */
+import { agents } from "../../cluster/agent/state.ts";
+import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
+import { nodeOrigin, type Condition, type Finding } from "../../kernel/condition.ts";
+import { shellWord } from "../../kernel/text/shell-quote.ts";
+import type { World } from "../../kernel/world.ts";
+import { entrances, liveEntrances, mayServe } from "../ingress/state.ts";
+import { findClosure } from "./closure.ts";
+import { passwordPathsOf } from "./guards.ts";
+import { routeText } from "./plan.ts";
 import type { RoutingRow } from "./state.ts";
 
-/** It does not fire for an entrance that is open but silent: the alert of that node covers the case. */
 export const routesUnserved: Condition<RoutingRow> = {
   name: "routes-unserved",
-  about: "a service has routes, and no node is an entrance",
+  about: "a service has routes, and no entrance serves; critical when one is lost or has failed",
   severity: "warning",
+  effect: "visitors",
   forMs: 30_000,
-  check: ({ routing }, name, world) =>
-    routing.routes.length === 0 || world.count(entrances) > 0
-      ? null
-      : {
-          summary: `the routes of ${name} lead nowhere: no node is an entrance`,
-          next: { when: "to open one", command: "aether ingress open NODE" },
-          needsPerson: true,
-        },
+  check(row, name, world) {
+    const lack = row.routing.routes.length === 0 ? null : findMissingEntrance(world);
+    return lack && { ...lack, summary: `the routes of ${name} lead nowhere: ${lack.summary}` };
+  },
 };
+
+export const routeClosed: Condition<RoutingRow> = {
+  name: "route-closed",
+  about: "a route answers 503, because an entrance cannot use its passwords",
+  severity: "critical",
+  effect: "visitors",
+  forMs: 15_000,
+  check: (row, _name, world) => findClosedRoute(world, row),
+};
+
+/** Null also while an entrance has just been opened, and has not reported. */
+export function findMissingEntrance(world: World): Finding | null {
+  const all = [...world.all(entrances)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  if (all.some(({ id, row }) => (row.report?.state.phase ?? "serving") === "serving" && mayServe(world, id))) return null;
+  const shared = { origin: "entrances", needsPerson: true };
+  const broken = all.find(
+    ({ id, row }) => !row.closing && world.get(agents, id)?.row.duty === "on-duty" && !isDownOnPurpose(world, id),
+  );
+  if (broken !== undefined && mayServe(world, broken.id)) {
+    const next = { when: "to see why", command: "aether ingress list" };
+    return { ...shared, summary: `the entrance on ${broken.id} does not serve`, next, severity: "critical" };
+  }
+  const next = chooseEntrance(world);
+  if (broken === undefined)
+    return { ...shared, summary: all.length === 0 ? "no node is an entrance" : "no entrance is on duty", next };
+  return {
+    ...shared,
+    summary: `the entrance on ${broken.id} is lost`,
+    next,
+    severity: "critical",
+    origin: nodeOrigin(broken.id),
+  };
+}
+
+function chooseEntrance(world: World): Finding["next"] {
+  const node = world.by(agents, "contact", "reachable").find(({ row }) => row.duty === "on-duty" && row.observeOnly !== true);
+  if (node === undefined) return { when: "no node is on duty; to see them", command: "aether node list" };
+  return { when: "to open one", command: `aether ingress open ${node.id}` };
+}
+
+export function findClosedRoute(world: World, { routing }: RoutingRow): Finding | null {
+  for (const route of routing.routes) {
+    const [path] = passwordPathsOf({ ...routing, routes: [route] });
+    if (path === undefined) continue;
+    const messages = liveEntrances(world).map((node) => world.get(entrances, node)?.row.report?.state.message ?? "");
+    const [fault] = messages.flatMap((message) => findClosure(message, path) ?? []);
+    if (fault === undefined) continue;
+    return {
+      summary: `the route ${routeText(route)} is closed and answers 503, because of its secret ${path}: ${fault}`,
+      next: { when: "with lines USER:PASSWORD, not hashed", command: `aether secret set ${shellWord(path)} -` },
+      origin: `secret/${path}`,
+      needsPerson: true,
+    };
+  }
+  return null;
+}

@@ -1,4 +1,4 @@
-import { post, type Condition } from "../../kernel/condition.ts";
+import { post, traceToNode, type Condition } from "../../kernel/condition.ts";
 import { isUnsettled, showFence } from "./show.ts";
 import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
 import { statement } from "../../workloads/placement/fence-progress.ts";
@@ -38,6 +38,8 @@ export const fenceUnproven: Condition = {
   about: "a fence waits for a person",
   severity: "critical",
   forMs: 0,
+  trace: traceToNode,
+  effect: "redundancy",
   recheckMs: 30_000,
   // Singletons may wait for an earlier host of a name that never had a fence.
   alsoOf: "agent",

@@ -2,10 +2,11 @@
  * Decides which SSH host key is trusted for a node. An installer records the key that it has made (machine/attempts.ts). For any other
  * node the first key that its agent reports is trusted, because that report comes over the node's own certificate.
  *
- * Invariant: no report replaces a trusted key. Only an operator or a new installation does, and the key ends when the node leaves.
+ * Invariant: no report replaces a trusted key. Only an operator or a new installation does, and the key ends when the node leaves
+ * or is replaced.
  */
 import { fingerprintOf } from "../../cluster/agent/ssh-host-key.ts";
-import { agents } from "../../cluster/agent/state.ts";
+import { agents, isMemberName } from "../../cluster/agent/state.ts";
 import { nothing, reject, type Decision } from "../../kernel/command.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { World } from "../../kernel/world.ts";
@@ -26,8 +27,11 @@ export const hostKeyController: Controller = {
 
 function review(world: World, node: string): readonly HostKeyEvent[] {
   const agent = world.get(agents, node)?.row;
-  const row = world.get(hostKeys, node)?.row;
+  const { row, index = Infinity } = world.get(hostKeys, node) ?? {};
   if (agent === undefined || agent.left) return row === undefined ? [] : [HostKeyForgotten.of(node, {})];
+  // The cluster itself chooses the hosts of its members and of its provider's agents, as in `aether node replace`.
+  const isReplaced = (isMemberName(node) || agent.managed) && agent.incarnation > index;
+  if (isReplaced) return [HostKeyForgotten.of(node, {})];
   const reported = agent.report?.state.ssh?.hostKey;
   // A report without a key changes nothing. Otherwise a host could remove its key, and have the next one trusted as its first.
   if (reported === undefined || agent.revoked) return [];

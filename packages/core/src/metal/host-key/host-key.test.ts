@@ -4,12 +4,14 @@ import { AgentJoined } from "../../cluster/agent/events.ts";
 import { fingerprintOf } from "../../cluster/agent/ssh-host-key.ts";
 import { ReinstallMachine } from "../machine/commands.ts";
 import { MachineBench, member, outcome } from "../machine/testing/machine-bench.ts";
-import { AcceptHostKey } from "./commands.ts";
+import { AcceptHostKey, ReviewHostKey } from "./commands.ts";
 import { hostKeyController } from "./decide.ts";
 import { hostKey } from "./host-key.ts";
 import { showHostKey } from "./routes.ts";
 import { hostKeys } from "./state.ts";
 import { aHostKey } from "./testing/samples.ts";
+import { HostKeyTrusted } from "./events.ts";
+import { defaultProfile } from "../../kernel/labels.ts";
 
 const node = "worker-1";
 const first = aHostKey("A");
@@ -94,6 +96,23 @@ it("vouches for the address that a node has joined from, while the node still ha
   expect(showHostKey(bench.world, node, row())?.addresses).toContain("192.0.2.7");
   report(first, "192.0.2.8");
   expect(showHostKey(bench.world, node, row())?.addresses).toEqual(["10.0.0.100"]);
+});
+
+it.each([
+  ["forgets the key of a member", "n2", undefined],
+  ["keeps the key of an agent that an operator joins", "edge", first],
+])("%s when another host takes the name", (_, name, kept) => {
+  const bench = new MachineBench();
+  const join = (key: string) =>
+    AgentJoined.of(name, { key: key.repeat(64), token: "a".repeat(12), profile: defaultProfile, address: "" });
+  const keyAfterReview = () => {
+    bench.do(ReviewHostKey.of(name, {}), member);
+    return bench.world.get(hostKeys, name)?.row.key;
+  };
+  bench.record([join("a"), HostKeyTrusted.of(name, { key: first, source: "agent" })]);
+  expect(keyAfterReview()).toBe(first);
+  bench.record([join("b")]);
+  expect(keyAfterReview()).toBe(kept);
 });
 
 it("comes back from a backup, which never replaces a newer key", () => {

@@ -23,6 +23,7 @@ const volumeUnverified: Condition<VolumeMigrationRow> = {
   about: "a volume has migrated, and the full verification afterwards has failed; the source keeps its copy",
   severity: "critical",
   forMs: 0,
+  effect: "data",
   check({ phase, why, volumes: [volume], source }) {
     if (phase !== "disputed") return null;
     return {

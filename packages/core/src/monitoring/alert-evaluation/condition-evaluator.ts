@@ -10,6 +10,7 @@ import { recordingWorld } from "../../kernel/subscriptions/recording-world.ts";
 import { SubjectReads } from "../../kernel/subscriptions/subject-reads.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { checkCondition } from "../finding/named-finding.ts";
+import { DueSubjects } from "./due-subjects.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import { rankSeverity } from "./streaks.ts";
 import { VerdictAudit, type Verdict } from "./verdict-audit.ts";
@@ -42,6 +43,8 @@ export class ConditionEvaluator extends RuleEvaluator {
   readonly #unchecked = new Set<string>();
   /** The subjects whose last check gave "unknown". */
   readonly #undecided = new Set<string>();
+  readonly #due = new DueSubjects();
+  #dueCheckAt = Infinity;
   #checkAt = Infinity;
   #recheckAt = Infinity;
 
@@ -65,7 +68,7 @@ export class ConditionEvaluator extends RuleEvaluator {
 
   /** When {@link check} has work. */
   get checkAt(): number {
-    return Math.min(this.#checkAt, this.#recheckAt);
+    return Math.min(this.#checkAt, this.#recheckAt, this.#dueCheckAt);
   }
 
   /** For a caller that does not publish the changes to a feed of its own. */
@@ -124,7 +127,12 @@ export class ConditionEvaluator extends RuleEvaluator {
       this.#recheckAt = Infinity;
       this.#queue([...this.streaks.keys(), ...this.#undecided], -Infinity);
     }
-    if (now < this.#checkAt) return;
+    this.#queue(this.#due.take(clusterNow), now);
+    if (now >= this.#checkAt) this.#checkQueued(now, clusterNow);
+    this.#dueCheckAt = now + this.#due.waitMs(clusterNow);
+  }
+
+  #checkQueued(now: number, clusterNow: number): void {
     const cost = "check" in this.#condition ? this.#condition.cost : undefined;
     let left = checksMax;
     for (const subject of this.#unchecked) {
@@ -204,9 +212,11 @@ export class ConditionEvaluator extends RuleEvaluator {
   #find(subject: string, clusterNow: number): Finding | "unknown" | null {
     const condition = this.#condition;
     const row = this.#rowOf(subject);
+    this.#due.set(subject, [], clusterNow);
     if (row === undefined) return null;
     if ("check" in condition) {
       this.#reads.subject = subject;
+      this.#due.set(subject, condition.dueTimes?.(row, subject, this.#recorded) ?? [], clusterNow);
       return checkCondition(this.#recorded, condition, { id: subject, row }, clusterNow);
     }
     const faults = this.#reports.get(subject);

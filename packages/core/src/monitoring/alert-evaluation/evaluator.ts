@@ -16,12 +16,14 @@ import { ChangeFeed } from "../../kernel/subscriptions/change-feed.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolOf, pools } from "../../workloads/pool/state.ts";
-import type { SampleRound } from "../telemetry/measures.ts";
+import { isTrafficMeasure, type SampleRound } from "../telemetry/measures.ts";
 import type { Shares } from "../threshold/events.ts";
 import { scopesOf } from "../threshold/scope.ts";
 import { scopedThresholds, sharesByScope } from "../threshold/state.ts";
 import { ConditionEvaluator } from "./condition-evaluator.ts";
 import { SampleEvaluator } from "./sample-evaluator.ts";
+import type { RuleEvaluator } from "./rule-evaluator.ts";
+import { TrafficEvaluator, type TrafficRound } from "./traffic-evaluator.ts";
 
 export class AlertEvaluator {
   readonly #world: World;
@@ -29,7 +31,7 @@ export class AlertEvaluator {
   readonly #activeAgents = new Map<string, { readonly scopes: readonly string[]; readonly isReachable: boolean }>();
   readonly #feed: ChangeFeed;
   readonly #reports = new Map<string, MemberFaults>();
-  #evaluators = new Map<string, ConditionEvaluator | SampleEvaluator>();
+  #evaluators = new Map<string, RuleEvaluator>();
   /** The thresholds that are set for a scope, which is a group of nodes or one node. */
   #byScope: ReadonlyMap<string, Shares> = new Map();
   /** Alerts may fire whose rule is off or gone. */
@@ -67,7 +69,7 @@ export class AlertEvaluator {
     const haveSilencesChanged = hasChanged(silences);
     for (const [name, evaluator] of this.#evaluators) {
       if (haveSilencesChanged || rulesWithChangedAlerts.has(name)) evaluator.readAlerts(now);
-      if (evaluator instanceof SampleEvaluator) continue;
+      if (!(evaluator instanceof ConditionEvaluator)) continue;
       if (isAudit) evaluator.audit(now);
       else if (sweep) evaluator.sweep(now);
       if (rulesWithChangedAlerts.has(name)) evaluator.checkFiring(now);
@@ -86,6 +88,11 @@ export class AlertEvaluator {
   takeRound(round: SampleRound, now: number): void {
     for (const evaluator of this.#evaluators.values())
       if (evaluator instanceof SampleEvaluator) evaluator.take(round, this.#byScope, now);
+  }
+
+  takeTraffic(round: TrafficRound, now: number, clusterNow: number): void {
+    for (const evaluator of this.#evaluators.values())
+      if (evaluator instanceof TrafficEvaluator) evaluator.take(round, now, clusterNow);
   }
 
   /** Takes the faults that the reachable members report of themselves. Returns whether any report has changed. */
@@ -136,7 +143,8 @@ export class AlertEvaluator {
     this.#mayHaveOrphans = true;
   }
 
-  #createEvaluator(rule: Rule, now: number): ConditionEvaluator | SampleEvaluator | null {
+  #createEvaluator(rule: Rule, now: number): RuleEvaluator | null {
+    if (isTrafficMeasure(rule.measure)) return new TrafficEvaluator(rule, this.#world, now);
     if (rule.kind !== "condition") return new SampleEvaluator(rule, this.#world, now, this.#activeAgents);
     const condition = this.#conditions.get(rule.condition ?? "");
     if (condition === undefined) return null;

@@ -6,7 +6,7 @@ import { absenceText, breachText } from "../alert-rule/wording.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { effectiveThreshold } from "../../cluster/setting/decide.ts";
-import type { NodeSample, SampleRound } from "../telemetry/measures.ts";
+import { isTrafficMeasure, type NodeSample, type RuleMeasure, type SampleRound } from "../telemetry/measures.ts";
 import type { Shares } from "../threshold/events.ts";
 import { shareIn } from "../threshold/state.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
@@ -29,6 +29,9 @@ function nextFor(node: string, measure = "") {
     return { when: "to see what uses it", command: `aether workload top --node ${node} --sort memory` };
   return { when: "to see its load", command: `aether node top ${node}` };
 }
+
+const measureOf = (sample: NodeSample | undefined, measure: RuleMeasure): number | null =>
+  sample === undefined || isTrafficMeasure(measure) ? null : sample.measures[measure];
 
 export class SampleEvaluator extends RuleEvaluator {
   readonly noun = agents.name;
@@ -91,7 +94,7 @@ export class SampleEvaluator extends RuleEvaluator {
   /** A missing sample is a breach only if it `isExpected`. Otherwise nothing is known. */
   #absence(node: string, sample: NodeSample | undefined, isExpected: boolean): Breach | "unknown" | null {
     const { measure, severity } = this.rule;
-    if (sample !== undefined && (measure === undefined || sample.measures[measure] !== null)) return null;
+    if (sample !== undefined && (measure === undefined || measureOf(sample, measure) !== null)) return null;
     if (!isExpected) return "unknown";
     const next = { when: "to see why", command: `aether node logs ${node}` };
     return { level: severity === "critical" ? 2 : 1, finding: () => ({ summary: absenceText(this.rule, node), next }) };
@@ -118,7 +121,7 @@ export class SampleEvaluator extends RuleEvaluator {
   /** For a rate: the change over the rule's time, unknown until so much has been seen. */
   #valueOf(node: string, sample: NodeSample | undefined, now: number): number | null {
     const { kind, measure = "cpu", overMs = 0 } = this.rule;
-    const value = sample?.measures[measure] ?? null;
+    const value = measureOf(sample, measure);
     if (value === null || kind === "above" || kind === "below") return value;
     const points = this.#points.get(node) ?? [];
     this.#points.set(node, points);

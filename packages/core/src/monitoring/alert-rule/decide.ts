@@ -3,7 +3,19 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { RemoveAlertRule, SetAlertRule } from "./commands.ts";
 import { AlertRuleRemoved, AlertRuleSet, type RuleSettings } from "./events.ts";
 import { settingsOfKind } from "./kinds.ts";
-import { alertRuleTable, builtInOf, ruleFrom, usesThresholds, type Conditions, type Rule } from "./rules.ts";
+import {
+  alertRuleTable,
+  builtInBehind,
+  builtInOf,
+  ruleFrom,
+  usesThresholds,
+  watchesOther,
+  type Conditions,
+  type Rule,
+} from "./rules.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { refuseFeature } from "../../kernel/features.ts";
+import { isTrafficMeasure } from "../telemetry/measures.ts";
 
 const ownRulesMax = 64;
 const common = new Set(["enabled", "kind", "forMs", "clearMs", "subjects"]);
@@ -23,7 +35,8 @@ export const alertRuleRules = (conditions: Conditions) => [
         `a cluster has at most ${ownRulesMax} rules of its own`,
         "remove one first; see: aether alert rule list",
       );
-    return validateRuleChange(conditions, id, settings) ?? { events: [AlertRuleSet.of(id, { settings })] };
+    if (isTrafficMeasure(settings.measure) && !supports(world, "trafficRules")) return refuseFeature("trafficRules");
+    return validateRuleChange(conditions, id, settings, row) ?? { events: [AlertRuleSet.of(id, { settings })] };
   }),
   RemoveAlertRule.decidedBy((world, { id }) => {
     if (world.get(alertRuleTable, id) !== undefined) return { events: [AlertRuleRemoved.of(id, {})] };
@@ -36,14 +49,16 @@ export const alertRuleRules = (conditions: Conditions) => [
   }),
 ];
 
-function validateRuleChange(conditions: Conditions, name: string, settings: RuleSettings): Rejection | null {
-  const builtIn = builtInOf(conditions, name);
+function validateRuleChange(
+  conditions: Conditions,
+  name: string,
+  settings: RuleSettings,
+  stored?: RuleSettings,
+): Rejection | null {
+  const builtIn = builtInBehind(conditions, name, stored);
   if (builtIn === undefined && settings.kind === undefined)
     return reject("not_found", `there is no alert rule ${name}, and a new one must say what it watches`, help);
-  if (
-    builtIn !== undefined &&
-    (["kind", "measure", "condition"] as const).some((key) => key in settings && settings[key] !== builtIn[key])
-  )
+  if (builtIn !== undefined && watchesOther(builtIn, settings))
     return reject("conflict", `rule ${name} is built in, so it cannot watch something else`, "give your rule another name");
   if (usesThresholds(name) && ("warning" in settings || "critical" in settings))
     return reject(
@@ -63,6 +78,8 @@ function findRuleFault(conditions: Conditions, rule: Rule, settings: RuleSetting
     return conditions.has(rule.condition ?? "")
       ? null
       : `its condition must be one of ${[...conditions.keys()].toSorted().join(", ")}`;
+  if (isTrafficMeasure(rule.measure) && (kind !== "above" || rule.scope !== undefined))
+    return `${rule.measure} is a measure of services: use --above, and choose the services with --subjects`;
   if (kind === "absent" || usesThresholds(name)) return null;
   if (rule.measure === undefined) return "it needs a measure";
   if (warning === null && critical === null) return "it needs a level for warning or critical";

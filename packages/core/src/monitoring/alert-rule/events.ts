@@ -3,7 +3,7 @@ import { levelFor } from "../../kernel/features.ts";
 import { RuleName, Severity } from "../alert/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching } from "../../kernel/fields.ts";
-import { measureNames } from "../telemetry/measures.ts";
+import { ruleMeasureNames } from "../telemetry/measures.ts";
 import { Scope } from "../threshold/events.ts";
 import { kinds } from "./kinds.ts";
 
@@ -14,7 +14,7 @@ const dayMs = 86_400_000;
 export const RuleSettings = Schema.Struct({
   enabled: optional(Schema.Boolean),
   kind: optional(Schema.Literals(kinds).annotate({ expected: `one of ${kinds.join(", ")}` })),
-  measure: optional(Schema.Literals(measureNames).annotate({ expected: `one of ${measureNames.join(", ")}` })),
+  measure: optional(Schema.Literals(ruleMeasureNames).annotate({ expected: `one of ${ruleMeasureNames.join(", ")}` })),
   condition: optional(RuleName),
   /** In the measure's unit. Null: no alert of this severity. */
   warning: optional(Schema.NullOr(Schema.Finite)),

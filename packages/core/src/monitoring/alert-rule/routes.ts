@@ -5,7 +5,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { RemoveAlertRule, SetAlertRule } from "./commands.ts";
 import { RuleSettings } from "./events.ts";
-import { alertRuleTable, builtInOf, listRules, usesThresholds, type Conditions, type Rule } from "./rules.ts";
+import { alertRuleTable, builtInBehind, listRules, usesThresholds, type Conditions, type Rule } from "./rules.ts";
 import { aboutText } from "./wording.ts";
 
 const RuleShown = named(
@@ -65,7 +65,7 @@ function shown(world: World, conditions: Conditions, rule: Rule): RuleShown {
   return {
     name,
     about: aboutText(rule, conditions),
-    builtIn: builtInOf(conditions, name) !== undefined,
+    builtIn: builtInBehind(conditions, name, settings) !== undefined,
     severities: levels.length > 0 ? levels : [rule.severity ?? conditions.get(rule.condition ?? "")?.severity ?? "warning"],
     effective,
     settings,

@@ -40,14 +40,24 @@ const measured = new Map<string, RuleSettings>([
   ["disk-filling", { kind: "rises", measure: "disk", warning: 20, overMs: 30 * minuteMs, band: 5, forMs: 5 * minuteMs }],
   ["disk-failing", { kind: "above", measure: "failingDisks", critical: 1, forMs: minuteMs }],
   ["disk-worn", { kind: "above", measure: "wear", warning: 90, forMs: minuteMs }],
+  ["route-failing", { kind: "above", measure: "errors", critical: 50, band: 20, forMs: 15_000, clearMs: 0 }],
   ["telemetry-absent", { kind: "absent", severity: "warning", forMs: 5 * minuteMs }],
 ]);
 
 export const builtInOf = (conditions: Conditions, name: string): RuleSettings | undefined =>
   conditions.has(name) ? { kind: "condition", condition: name } : measured.get(name);
 
+export const watchesOther = (builtIn: RuleSettings, settings: RuleSettings): boolean =>
+  (["kind", "measure", "condition"] as const).some((key) => key in settings && settings[key] !== builtIn[key]);
+
+/** An operator's rule from before a release took its name for a built-in one stays the operator's. */
+export function builtInBehind(conditions: Conditions, name: string, stored: RuleSettings = {}): RuleSettings | undefined {
+  const builtIn = builtInOf(conditions, name);
+  return builtIn === undefined || watchesOther(builtIn, stored) ? undefined : builtIn;
+}
+
 export function ruleFrom(conditions: Conditions, name: string, settings: RuleSettings = {}): Rule {
-  const { kind = "condition", ...given } = { ...builtInOf(conditions, name), ...settings };
+  const { kind = "condition", ...given } = { ...builtInBehind(conditions, name, settings), ...settings };
   const forMs = conditions.get(given.condition ?? "")?.forMs ?? 5 * minuteMs;
   return { name, enabled: true, kind, forMs, clearMs: kind === "condition" ? 0 : minuteMs, ...given };
 }

@@ -1,9 +1,9 @@
 /** Rules and measures in words. */
-import type { Measure } from "../telemetry/measures.ts";
+import { isTrafficMeasure, type RuleMeasure } from "../telemetry/measures.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { usesThresholds, type Conditions, type Rule } from "./rules.ts";
 
-const words: Readonly<Record<Measure, readonly [title: string, unit: string]>> = {
+const words: Readonly<Record<RuleMeasure, readonly [title: string, unit: string]>> = {
   cpu: ["CPU use", "%"],
   memory: ["memory use", "%"],
   disk: ["disk use", "%"],
@@ -17,11 +17,13 @@ const words: Readonly<Record<Measure, readonly [title: string, unit: string]>> =
   swap: ["swap use", "%"],
   wear: ["disk wear", "%"],
   failingDisks: ["the number of failing disks", ""],
+  errors: ["the error rate", "%"],
+  latency: ["the 95th percentile of the latency", " ms"],
 };
 
-export const isPercent = (measure: Measure): boolean => words[measure][1] === "%";
+export const isPercent = (measure: RuleMeasure): boolean => words[measure][1] === "%";
 
-const amount = (measure: Measure, value: number): string => `${Number(value.toFixed(1))}${words[measure][1]}`;
+const amount = (measure: RuleMeasure, value: number): string => `${Number(value.toFixed(1))}${words[measure][1]}`;
 
 /** The summary of an alert whose measure has crossed a rule's warning or critical level. */
 export function breachText({ kind, measure = "cpu", overMs = 0 }: Rule, node: string, value: number, limit: number): string {
@@ -50,5 +52,5 @@ function coreText(rule: Rule, conditions: Conditions): string {
     ? "its threshold"
     : [rule.warning, rule.critical].flatMap((level) => (typeof level === "number" ? amount(measure, level) : [])).join(" or ");
   const verb = { above: "reaches", below: "falls to", rises: "rises by", falls: "falls by" }[kind];
-  return `${words[measure][0]} ${verb} ${levels}${overMs === 0 ? "" : ` in ${spanText(overMs)}`}`;
+  return `${words[measure][0]}${isTrafficMeasure(measure) ? " of a service" : ""} ${verb} ${levels}${overMs === 0 ? "" : ` in ${spanText(overMs)}`}`;
 }

@@ -1,12 +1,24 @@
 /** Alerts as the API shows them. */
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { Resolution, Severity, statement } from "./events.ts";
+import { Effect, Remedy, Resolution, Severity, statement } from "./events.ts";
 
 const { NullOr, String: Text, Struct } = Schema;
 
 /** What it is about. Null for an overflow. */
 export const Thing = NullOr(Struct({ noun: Text, id: Text }));
+
+/** `arguments` are the words of `command`, the program first. */
+export const RemedyShown = named("Remedy", Struct({ ...Remedy.fields, arguments: Schema.Array(Text) }));
+export type RemedyShown = typeof RemedyShown.Type;
+
+/** As in `GET /v1/findings`. From 0.8.0 on. */
+export const findingFields = {
+  onset: Schema.optionalKey(Count),
+  effect: Schema.optionalKey(Effect),
+  origin: Schema.optionalKey(Text),
+  remedies: Schema.optionalKey(Schema.Array(RemedyShown)),
+};
 
 const times = {
   since: Count,
@@ -24,6 +36,7 @@ export const AlertShown = named(
     state: Schema.Literals(["firing", "resolved"]),
     ...statement,
     ...times,
+    ...findingFields,
     silenced: Schema.Boolean,
     /** It has come and gone often, and is now resolved only after a longer quiet. */
     flapping: Schema.Boolean,

@@ -3,6 +3,8 @@ import { flapHoldMs } from "./flapping.ts";
 import { matches, overflowSubject, ruleOf, subjectOf } from "./names.ts";
 import type { AlertDetail, AlertShown, EpisodeShown, SilenceShown } from "./shapes.ts";
 import { alerts, episodesOf, firingAlerts, silences, statementOf, weightOf, type Alert, type Episode } from "./state.ts";
+import { argumentsOf } from "../../kernel/remedy.ts";
+import type { Statement } from "./events.ts";
 
 const timesOf = ({ since, acknowledged, resolved }: Episode) => ({
   since,
@@ -20,9 +22,21 @@ export function showAlert({ id, row }: Alert): AlertShown {
     state: row.resolved === null ? "firing" : "resolved",
     ...statementOf(row),
     ...timesOf(row),
+    ...showStatementDetail(id, row),
+    onset: row.since - (row.heldMs ?? 0),
     silenced: row.silenced,
     flapping: row.resolved === null && flapHoldMs(row) > 0,
     count: weightOf(row),
+  };
+}
+
+/** An alert from before the feature `findings` has no detail. */
+export function showStatementDetail(id: string, { next, action, detail }: Statement) {
+  const remedies = detail?.remedies ?? [{ ...next, ...(action && { action }) }];
+  return {
+    effect: detail?.effect ?? "other",
+    origin: detail?.origin ?? id,
+    remedies: remedies.map((remedy) => ({ ...remedy, arguments: argumentsOf(remedy.command) })),
   };
 }
 

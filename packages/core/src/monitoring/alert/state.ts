@@ -2,8 +2,8 @@
 import type { Severity } from "../../kernel/condition.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { AlertChanged, AlertEvent, AlertRaised, Resolution, SilenceEvent, Statement } from "./events.ts";
-import { matches, ruleOf } from "./names.ts";
+import type { AlertChanged, AlertEvent, AlertRaised, ListedFindings, Resolution, SilenceEvent, Statement } from "./events.ts";
+import { matches, overflowSubject, ruleOf, subjectOf } from "./names.ts";
 import type { Cause } from "./cause.ts";
 
 /** The time from a raise to its resolution. */
@@ -55,11 +55,12 @@ const risesKept = 8;
 const movesKept = 1_000;
 export const resolvedKeptMs = 7 * 86_400_000;
 
-export const alerts: Table<AlertRow, "state" | "firing"> = {
+export const alerts: Table<AlertRow, "state" | "firing" | "thing"> = {
   name: "alert",
   indexes: {
     state: ({ resolved }) => [resolved === null ? "firing" : "resolved"],
     firing: ({ resolved }, id) => (resolved === null ? [ruleOf(id)] : []),
+    thing: ({ resolved, noun }, id) => (resolved === null ? [`${noun}/${subjectOf(id)}`] : []),
   },
   due: ({ resolved }) => (resolved === null ? null : resolved.at + resolvedKeptMs),
 };
@@ -70,6 +71,25 @@ export const firingAlerts = (world: World): readonly Alert[] => world.by(alerts,
 export function firingRow(world: World, id: string): AlertRow | undefined {
   const row = world.get(alerts, id)?.row;
   return row?.resolved === null ? row : undefined;
+}
+
+/** The field `findings` of a list's item: what fires about these things, the critical ones first. A silence hides none. */
+export function findingsField(
+  world: World,
+  things: readonly (readonly [noun: string, id: string])[],
+): { readonly findings?: ListedFindings } {
+  const firing = things.flatMap(([noun, id]) => [
+    ...world.by(alerts, "thing", `${noun}/${id}`),
+    ...world.by(alerts, "thing", `${noun}/${overflowSubject}`).filter(({ row }) => row.subjects.includes(id)),
+  ]);
+  const findings = firing.map(({ id, row }) => ({
+    rule: ruleOf(id),
+    severity: row.severity,
+    // An overflow's own summary names other subjects, which may be another tenant's.
+    summary: row.subjects.length === 0 ? row.summary : `${ruleOf(id)} fires`,
+  }));
+  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  return findings.length === 0 ? {} : { findings };
 }
 
 /** How many subjects it stands for. */

@@ -1,10 +1,9 @@
 /** The one list of what is wrong (docs/internals/monitoring/alerts.md). A finding that has lasted for its rule's time is stored as an alert. */
 import type { Identity } from "../../kernel/event.ts";
-import { argumentsOf } from "../../kernel/remedy.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import type { Statement } from "../alert/events.ts";
 import { alertId, ruleOf } from "../alert/names.ts";
-import { showAlert } from "../alert/show.ts";
+import { showAlert, showStatementDetail } from "../alert/show.ts";
 import { firingAlerts, type Alert } from "../alert/state.ts";
 import type { Conditions } from "../alert-rule/rules.ts";
 import { checkCondition } from "./named-finding.ts";
@@ -42,9 +41,9 @@ export function findingsOf(world: World, conditions: Conditions, thing: Thing, n
 }
 
 export function showFinding(alert: Alert): FindingShown {
-  const { id, rule, thing, since, silenced, acknowledged, count } = showAlert(alert);
-  const { heldMs = 0, cause = null } = alert.row;
-  const stored = { onset: since - heldMs, cause, silenced, acknowledged: acknowledged !== null, count };
+  const { id, rule, thing, onset = null, silenced, acknowledged, count } = showAlert(alert);
+  const { cause = null } = alert.row;
+  const stored = { onset, cause, silenced, acknowledged: acknowledged !== null, count };
   return { id, rule, thing, state: "firing", ...showStatement(id, alert.row), ...stored };
 }
 
@@ -54,14 +53,7 @@ function showPending(rule: string, thing: Thing, statement: Statement): FindingS
   return { id, rule, thing, state: "pending", ...showStatement(id, statement), ...unstored };
 }
 
-function showStatement(id: string, { severity, summary, needsPerson, next, action, detail }: Statement) {
-  const remedies = detail?.remedies ?? [{ ...next, ...(action && { action }) }];
-  return {
-    effect: detail?.effect ?? "other",
-    severity,
-    summary,
-    remedies: remedies.map((remedy) => ({ ...remedy, arguments: argumentsOf(remedy.command) })),
-    needsPerson,
-    origin: detail?.origin ?? id,
-  };
+function showStatement(id: string, statement: Statement) {
+  const { severity, summary, needsPerson } = statement;
+  return { severity, summary, needsPerson, ...showStatementDetail(id, statement) };
 }

@@ -14,7 +14,13 @@ export function checkCondition(
 ): Finding | "unknown" | null {
   const found = condition.check(row, id, world, now);
   if (found === null || found === "unknown") return found;
-  return withNames(world, condition.noun, id, { effect: condition.effect ?? "other", ...found });
+  const trace = condition.trace?.(world, id, now);
+  return withNames(world, condition.noun, id, {
+    effect: condition.effect ?? "other",
+    ...(trace && { origin: trace.origin }),
+    ...found,
+    ...(trace?.isPlanned === true && { severity: "warning" }),
+  });
 }
 
 /** The finding with full names where ids would mislead. The alert's own id keeps the subject's, so that silences outlast a rename. */

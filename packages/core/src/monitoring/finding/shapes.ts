@@ -2,14 +2,10 @@
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Cause } from "../alert/cause.ts";
-import { Effect, Remedy, Severity } from "../alert/events.ts";
-import { Thing } from "../alert/shapes.ts";
+import { Effect, Severity } from "../alert/events.ts";
+import { RemedyShown, Thing } from "../alert/shapes.ts";
 
 const { NullOr, String: Text, Struct } = Schema;
-
-/** `arguments` are the words of `command`, the program first. */
-export const RemedyShown = named("Remedy", Struct({ ...Remedy.fields, arguments: Schema.Array(Text) }));
-export type RemedyShown = typeof RemedyShown.Type;
 
 export const FindingShown = named(
   "Finding",
@@ -38,3 +34,17 @@ export const FindingShown = named(
   }),
 );
 export type FindingShown = typeof FindingShown.Type;
+
+export const OutageShown = named(
+  "Outage",
+  Struct({
+    id: Text,
+    name: Text,
+    application: NullOr(Text),
+    needsVolume: Schema.optionalKey(Schema.Boolean),
+    rule: Schema.optionalKey(Text),
+    why: Text,
+    command: Text,
+    outlook: Schema.Literals(["starting", "failing", "lasting", "blocked"]),
+  }),
+);

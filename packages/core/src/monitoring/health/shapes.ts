@@ -1,7 +1,7 @@
 /** The verdict: how the cluster is, why, and what to do. */
 import * as Schema from "effect/Schema";
 import { statement } from "../alert/events.ts";
-import { Thing } from "../alert/shapes.ts";
+import { findingFields, Thing } from "../alert/shapes.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 
 const { NullOr, String: Text, Struct } = Schema;
@@ -11,6 +11,7 @@ export const Reason = named(
   Struct({
     rule: Text,
     ...statement,
+    ...findingFields,
     /** Where a reason stands for many alerts, `thing` and `next` are those of the first. */
     thing: Thing,
     /** The id or pattern to acknowledge or silence. Null for what the member sees itself, ahead of any alert. */
@@ -34,7 +35,7 @@ export const Verdict = named(
     headline: Text,
     leader: NullOr(Text),
     quorum: Struct({ voters: Count, needed: Count, answering: Count, holds: Schema.Boolean }),
-    /** The worst first. Silenced alerts are left out. */
+    /** In the order of their effect, and those with one cause together. Silenced alerts are left out. */
     reasons: Schema.Array(Reason),
     /** Subjects with an alert that fires. */
     alerts: Struct({ critical: Count, warning: Count, silenced: Count }),

@@ -5,7 +5,7 @@
 import { someOf } from "../alert/names.ts";
 import type { AlertShown } from "../alert/shapes.ts";
 import { showFiring } from "../alert/show.ts";
-import { firingRow, isCovered, silencePatterns, statementOf } from "../alert/state.ts";
+import { firingRow, isCovered, silencePatterns } from "../alert/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { clusters, supports, theCluster } from "../../cluster/cluster/state.ts";
 import { findOpenings } from "../../identity/admin/openings.ts";
@@ -29,6 +29,7 @@ import { unverifiedDeviceNotes } from "./unverified-devices.ts";
 import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 import { nodeLost } from "../../cluster/agent/conditions.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
+import { orderByEffect } from "../finding/order.ts";
 
 /** What a member knows besides its rows. */
 export interface MemberObservation {
@@ -83,8 +84,12 @@ export function evaluateHealth(world: World, index: number, observation?: Member
 }
 
 /** An alert's stored text changes at most once a minute, and a deletion is found seconds after the alert has fired. */
-const withDeletion = (world: World, alert: AlertShown): AlertShown =>
-  alert.rule === nodeLost.name ? { ...alert, ...describeDeletedMachine(world, alert.subject) } : alert;
+function withDeletion(world: World, alert: AlertShown): AlertShown {
+  const deleted = alert.rule === nodeLost.name ? describeDeletedMachine(world, alert.subject) : undefined;
+  if (deleted === undefined) return alert;
+  const { summary, next, remedies = [] } = buildReason(alert.rule, alert.severity, deleted);
+  return { ...alert, summary, next, remedies };
+}
 
 export const reasonsOfAlerts = (audible: readonly AlertShown[]): readonly Reason[] =>
   [...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(summariseAlerts);
@@ -122,23 +127,29 @@ function observedReason(
   const id = `${rule.name}:${thing.id}`;
   if (isCovered(silencePatterns(world), id)) return [];
   const row = firingRow(world, id);
-  const reason = buildReason(rule.name, row?.severity ?? rule.severity, finding, thing);
+  const reason = buildReason(rule.name, row?.severity ?? finding.severity ?? rule.severity, finding, thing);
   return [row === undefined ? reason : { ...reason, alert: id, since: row.since, acknowledged: row.acknowledged !== null }];
 }
 
 const separateReasonsMax = 3;
 
 /**
- * The reasons for one rule's alerts; more than a few are merged into one. An alert that needs a person comes first, so that its action is
+ * The reasons for one rule's alerts; more than a few are merged into one. The worst comes first, so that its remedies are
  * kept. One without a thing of its own comes last.
  */
 function summariseAlerts(group: readonly AlertShown[]): readonly Reason[] {
-  const sorted = group.toSorted(
-    (a, b) => Number(a.thing === null) - Number(b.thing === null) || Number(b.needsPerson) - Number(a.needsPerson),
-  );
+  const sorted = orderByEffect(group).toSorted((a, b) => Number(a.thing === null) - Number(b.thing === null));
   const single = sorted.map((alert): Reason => {
-    const { rule, thing, id, count, since, acknowledged } = alert;
-    return { rule, ...statementOf(alert), thing, alert: id, count, since, acknowledged: acknowledged !== null };
+    const {
+      id,
+      subject: _subject,
+      state: _state,
+      resolved: _resolved,
+      silenced: _silenced,
+      flapping: _flapping,
+      ...shared
+    } = alert;
+    return { ...shared, alert: id, acknowledged: alert.acknowledged !== null };
   });
   const [first] = single;
   if (first === undefined || single.length <= separateReasonsMax) return single;

@@ -1,22 +1,19 @@
 /** The parts of a verdict that the CLI also needs when no member gives one. It loads no schemas. */
 import type { Finding, Severity } from "../../kernel/condition.ts";
 import type { Reason, Verdict } from "./shapes.ts";
+import { alertId } from "../alert/names.ts";
+import { showStatementDetail } from "../alert/show.ts";
+import { statementOf } from "../alert/state.ts";
+import { orderByEffect } from "../finding/order.ts";
+import { statementFrom } from "../finding/statement.ts";
 
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`;
 
-export const buildReason = (rule: string, severity: Severity, finding: Finding, thing: Reason["thing"] = null): Reason => ({
-  rule,
-  severity,
-  summary: finding.summary,
-  next: { when: finding.next.when, command: finding.next.command },
-  needsPerson: finding.needsPerson ?? false,
-  action: finding.action ?? finding.next.action ?? null,
-  thing,
-  alert: null,
-  count: 1,
-  since: null,
-  acknowledged: false,
-});
+export function buildReason(rule: string, severity: Severity, finding: Finding, thing: Reason["thing"] = null): Reason {
+  const statement = statementFrom(finding, severity);
+  const detail = showStatementDetail(alertId(rule, thing?.id ?? ""), statement);
+  return { rule, ...statementOf(statement), ...detail, thing, alert: null, count: 1, since: null, acknowledged: false };
+}
 
 export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"]): Reason {
   if (answering >= needed)
@@ -34,13 +31,14 @@ export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"])
   });
 }
 
-const rank = ({ rule, severity, needsPerson }: Reason): number =>
-  ["no-quorum", "member-down"].includes(rule) ? 0 : (severity === "critical" ? 1 : 3) + (needsPerson ? 0 : 1);
+/** Without a quorum the other reasons may be out of date, and none of their remedies works. */
+const rankWithoutQuorum = ({ rule }: Reason): number => ["member-down", "no-quorum"].indexOf(rule);
 
 /** Sorts the reasons, and adds the status and the headline that follow from them. */
 export function withStatus(facts: Omit<Verdict, "status" | "headline">): Verdict {
   const { quorum, leader, alerts } = facts;
-  const reasons = facts.reasons.toSorted((a, b) => rank(a) - rank(b));
+  const ordered = orderByEffect(facts.reasons);
+  const reasons = quorum.holds ? ordered : ordered.toSorted((a, b) => rankWithoutQuorum(b) - rankWithoutQuorum(a));
   const [first] = reasons;
   if (first === undefined) {
     const silenced = alerts.silenced === 0 ? "" : `; ${counted(alerts.silenced, "alert")} silenced`;

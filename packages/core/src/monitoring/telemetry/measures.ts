@@ -22,6 +22,15 @@ export const keptMeasureNames = Object.keys(keptMeasures) as readonly KeptMeasur
 export const measureNames = [...keptMeasureNames, "loadPerCpu", "steal", "swap", "wear", "failingDisks"] as const;
 export type Measure = (typeof measureNames)[number];
 
+/** Of a service at the entrances. `errors`: the requests that fail, in percent. `latency`: its 95th percentile, in milliseconds. */
+export const trafficMeasureNames = ["errors", "latency"] as const;
+export type TrafficMeasure = (typeof trafficMeasureNames)[number];
+export const isTrafficMeasure = (name: unknown): name is TrafficMeasure => trafficMeasureNames.some((each) => each === name);
+
+/** What an alert rule can watch. */
+export const ruleMeasureNames = [...measureNames, ...trafficMeasureNames] as const;
+export type RuleMeasure = (typeof ruleMeasureNames)[number];
+
 /** Null: unknown. */
 export type Measures = Readonly<Record<Measure, number | null>>;
 

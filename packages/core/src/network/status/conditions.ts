@@ -12,6 +12,7 @@ const statusOf = (node: string) => ({ when: "to see it", command: `aether networ
 
 const pathBroken: Condition<NetworkNodeRow> = {
   name: "network-path-broken",
+  effect: "visitors",
   about: "a node does not reach another through the private network",
   severity: "critical",
   // Longer than a node that has died takes to be lost, which explains its paths.
@@ -37,6 +38,7 @@ const unavailable: Condition<NetworkNodeRow> = {
   about: "a node has no router for the private network, or cannot change its rules",
   severity: "warning",
   forMs: 60_000,
+  effect: "visitors",
   recheckMs: 10_000,
   check: (row, node, world) => {
     const mode = networkSettingsOf(world)?.mode;

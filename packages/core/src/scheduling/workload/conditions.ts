@@ -18,6 +18,7 @@ import type { InstanceShown } from "../../workloads/workload/shapes.ts";
 import { showInstance, summariseWorkload } from "./show.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
+import { traceWork } from "./trace.ts";
 
 type Verdict = Finding | "unknown" | null;
 
@@ -42,6 +43,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     about: "instances crash or are not ready, or a job has failed; critical when none is ready",
     severity: "warning",
     forMs: 300_000,
+    trace: traceWork,
     recheckMs: 15_000,
     cost,
     check: checkFailing,
@@ -51,6 +53,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     about: "a virtual machine stands still, because the storage of one of its disks is full",
     severity: "critical",
     forMs: 0,
+    effect: "visitors",
     recheckMs: 15_000,
     cost,
     check: checkPaused,
@@ -60,7 +63,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     about: "a scheduled job's due time has passed, and its previous run is still going",
     severity: "warning",
     forMs: 60_000,
-    recheckMs: 15_000,
+    dueTimes: ({ nextRunAt }) => (nextRunAt === null ? [] : [nextRunAt + overdueAfterMs]),
     check: checkOverdue,
   },
   {
@@ -68,6 +71,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     about: "no node takes an instance; critical when none of a service is ready",
     severity: "warning",
     forMs: 120_000,
+    trace: traceWork,
     recheckMs: 15_000,
     cost,
     check: checkUnplaced,
@@ -77,6 +81,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     about: "most members of a group with [peers] are on one node, although it asks for a spread",
     severity: "warning",
     forMs: 60_000,
+    effect: "redundancy",
     cost,
     check: checkSpread,
   },
@@ -110,7 +115,7 @@ function checkFailing(workload: WorkloadRow, name: string, world: World, now: nu
   return {
     summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
     next: askWhy(world, name),
-    severity: isDown ? "critical" : "warning",
+    ...(!isJob && gravity(isDown)),
   };
 }
 
@@ -134,7 +139,6 @@ function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: n
   // Due times that have piled up count also in the moment between two runs. So the alert is resolved only between runs with none due.
   const isBetweenRuns = !wantsInstances(workload);
   if (isBetweenRuns && now < nextRunAt) return null;
-  // Time alone makes a run overdue, without a change of any row. "unknown" has the check repeated.
   if (now < nextRunAt + overdueAfterMs) return "unknown";
   const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
   return { summary: `job ${name} is overdue: its previous run is still going`, next: { when, command: showCommand(name) } };
@@ -152,7 +156,7 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   return {
     summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
     next: askWhy(world, name),
-    severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
+    ...(row.spec.type === "service" && gravity(ready === 0)),
   };
 }
 
@@ -171,6 +175,9 @@ function checkSpread({ spec }: WorkloadRow, name: string, world: World): Verdict
     needsPerson: true,
   };
 }
+
+const gravity = (isDown: boolean): Pick<Finding, "severity" | "effect"> =>
+  isDown ? { severity: "critical", effect: "visitors" } : { severity: "warning", effect: "redundancy" };
 
 function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
   const { row } = placement;

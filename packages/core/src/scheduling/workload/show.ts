@@ -58,6 +58,7 @@ import { minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { rolesField } from "../../workloads/placement/roles.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
+import { findingsField } from "../../monitoring/alert/state.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -134,6 +135,11 @@ export function summariseWorkload(
     ...(overdue !== undefined && { overdueSince: overdue }),
     since,
     waiting,
+    ...(workload.row.wanted === "running" &&
+      findingsField(world, [
+        [workloads.name, workload.id],
+        ["routing", spec.service ?? workload.id],
+      ])),
   };
 }
 

@@ -60,6 +60,11 @@ function reasonOf({ reasons }: ReportRow["summary"]): string {
 export const siteSilent = {
   ...condition("site-silent", "a site has stopped reporting to this hub", silenceOf),
   alsoOf: sites.name,
+  dueTimes(this: void, _row: unknown, id: string, world: World): readonly number[] {
+    const report = world.get(siteReports, id)?.row;
+    if (report === undefined) return [(world.get(sites, id)?.at ?? 0) + silentMs];
+    return report.via === "file" ? [report.asOf + fileValidMs] : [];
+  },
 };
 
 const siteReport = defineNoun({

@@ -14,6 +14,7 @@ import { isUnknown } from "../facts/protocol.ts";
 import type { Adoption } from "./events.ts";
 import type { EdgeProfile } from "./file.ts";
 import { checkSigners } from "./signers.ts";
+import { signerPolicyOf } from "../../identity/signature/state.ts";
 
 export interface Deviation {
   readonly key: string;
@@ -125,6 +126,7 @@ function versionDeviations(world: World, { versions: { min, max, uniform = false
 
 export const profileDeviation: Condition<Adoption> = {
   name: "profile-deviation",
+  dueTimes: (_row, _id, world) => signerPolicyOf(world)?.signers.flatMap(({ validBefore }) => validBefore ?? []) ?? [],
   about: "the site differs from its profile",
   severity: "warning",
   // An upgrade, or a new volume's first copy, deviates for a while.

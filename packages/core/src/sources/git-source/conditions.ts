@@ -1,6 +1,7 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { driftOf, whyStopped } from "./progress.ts";
 import type { GitSourceRow } from "./state.ts";
+import { operators } from "../../identity/operator/state.ts";
 
 const status = (name: string, when = "to see more") => ({ when, command: `aether git status ${name}` });
 const short = ({ id }: { readonly id: string }): string => id.slice(0, 12);
@@ -28,6 +29,7 @@ export const gitSourceConditions: readonly Condition<GitSourceRow>[] = [
     about: "a commit waits for approval, or a git source has stopped until somebody resumes it",
     severity: "warning",
     forMs: 0,
+    dueTimes: ({ sponsor }, _name, world) => [(sponsor && world.get(operators, sponsor.name)?.row.until) ?? []].flat(),
     check(row, name, world, now) {
       const stopped = whyStopped(world, row, now);
       // It has no button: resuming runs new code, which a browser's session may not.

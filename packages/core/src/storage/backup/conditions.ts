@@ -15,6 +15,7 @@ export const volumeBackupFailing: Condition = {
   about: "the last backup, verification, drill or scheduled snapshot of a volume has failed",
   severity: "warning",
   forMs: 0,
+  effect: "redundancy",
   // A volume has no catalog until a backup has succeeded.
   alsoOf: "volume",
   check(_row, id, world) {

@@ -11,6 +11,7 @@ import { snapshotSetRules } from "./sets/snapshots.ts";
 import { catalogs, evolveCatalog } from "./state.ts";
 import { backupSetRules } from "./sets/decide.ts";
 import { backupSetRoutes } from "./sets/routes.ts";
+import { volumeUnavailable } from "./unavailable.ts";
 
 export const volumeJob = defineNoun({
   ...volumeJobs,
@@ -26,5 +27,5 @@ export const volumeCatalog = defineNoun({
   commands: [],
   evolve: evolveCatalog,
   routes: [volumeBackupRoutes, backupSetRoutes],
-  conditions: [volumeBackupFailing],
+  conditions: [volumeUnavailable, volumeBackupFailing],
 });

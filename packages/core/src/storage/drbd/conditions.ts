@@ -9,6 +9,7 @@ export const volumeDegraded: Condition<VolumeRow> = {
   about: "a synchronous copy of a volume is behind, has diverged, or was lost with its node",
   severity: "warning",
   forMs: 60_000,
+  effect: "redundancy",
   check(row, id, world) {
     const why = whyDegraded(world, { row });
     if (why === null) return findLoss(id, row);

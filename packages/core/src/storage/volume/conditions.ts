@@ -11,6 +11,7 @@ export const volumeWaits: Condition<VolumeRow> = {
   about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
   severity: "critical",
   forMs: 10_000,
+  effect: "data",
   check(row, id, world) {
     const volume = world.get(volumes, id);
     const rival = volume && findRival(world, volume);

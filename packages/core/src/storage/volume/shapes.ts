@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { volumeFields } from "../../workloads/workload/shapes.ts";
 import { copyStates, linkStates } from "../drbd/order.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
@@ -58,6 +59,7 @@ export const VolumeShown = named(
     /** Of a volume in an application, such as `shop/uploads` or `shop/db.0.data`. From 0.7.0 on. */
     fullName: Schema.optionalKey(Schema.String),
     tenant: TextOrNull,
+    findings: Schema.optionalKey(ListedFindings),
     inUse: Schema.Boolean,
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */
     usedBytes: Schema.optionalKey(Count),

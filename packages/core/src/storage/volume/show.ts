@@ -17,6 +17,7 @@ import { usedBytesOf } from "./usage.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../../migration/volume/state.ts";
 import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
+import { findingsField } from "../../monitoring/alert/state.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -45,6 +46,10 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",
+    ...findingsField(world, [
+      ["volume", id],
+      ["volume-backup", id],
+    ]),
     inUse: usersOfVolume(world, id).some((user) => user.row.node === node || row.shortName !== undefined),
     replication: declared === undefined && replica === null ? null : replication,
     promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },

@@ -6,6 +6,7 @@ import { Exit, Health, PowerCuts } from "../placement/report.ts";
 import { phases } from "../placement/transitions.ts";
 import { Kind, WorkloadSpec, WorkloadType } from "../spec/spec.ts";
 import { NicShown } from "../network/show.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
@@ -127,6 +128,7 @@ const summary = {
   nextRunAt: Schema.NullOr(Count),
   /** A due time that has passed while the previous run has not ended. */
   overdueSince: Schema.optionalKey(Count),
+  findings: Schema.optionalKey(ListedFindings),
   /** When an operator last changed it. */
   since: Count,
   waiting: Schema.NullOr(Waiting),

@@ -58,7 +58,7 @@ describe("role × route", () => {
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; vmRoutes: get; " +
         "owners: list get; images: resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
-        "outages: list; findings: list; " +
+        "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events; diagnostics: metrics",
     );
@@ -79,7 +79,7 @@ describe("role × route", () => {
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +
         "privateNetwork: refusals check; vmRoutes: get set remove; " +
         "owners: list get remove; images: resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
-        "outages: list; findings: list; " +
+        "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; " +
         "log: history auction; feeds: events; diagnostics: metrics",

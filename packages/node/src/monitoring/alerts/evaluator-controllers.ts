@@ -8,16 +8,24 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../../cluster/runner/controller.ts";
+import type { TrafficHistory } from "../telemetry/traffic-history.ts";
 
 export interface EvaluatorPorts {
   readonly registry: Registry;
   readonly timers: Pick<Clock, "now">;
   readonly samples: Pick<SampleFeed, "onRound">;
+  readonly onTraffic?: TrafficHistory["onRound"] | undefined;
   /** What the members that answer say of themselves, by name. Returns the unsubscriber. */
   readonly onReports: (listener: (reports: ReadonlyMap<string, MemberFaults>) => void) => () => void;
 }
 
-export function evaluatorControllers({ registry, timers, samples, onReports }: EvaluatorPorts): readonly NodeController[] {
+export function evaluatorControllers({
+  registry,
+  timers,
+  samples,
+  onTraffic,
+  onReports,
+}: EvaluatorPorts): readonly NodeController[] {
   const conditions = collectConditions(registry.nouns);
   const shared = { isLeading: false, wake: (): void => undefined };
   const evaluating: NodeController = {
@@ -31,6 +39,10 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
       const stops = [
         samples.onRound((round) => {
           evaluator.takeRound(round, timers.now());
+          wake();
+        }),
+        onTraffic?.((round, at) => {
+          evaluator.takeTraffic(round, timers.now(), at);
           wake();
         }),
         onReports((reports) => evaluator.takeReports(reports, timers.now()) && wake()),
@@ -47,7 +59,7 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
           wakeIn(Math.max(0, evaluator.dueAt(mayWrite) - now));
           return commands;
         },
-        stop: () => stops.forEach((stop) => stop()),
+        stop: () => stops.forEach((stop) => stop?.()),
       };
     },
   };

@@ -6,11 +6,11 @@ import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { CourierPorts } from "./courier.ts";
 import type { DeliveryParts } from "./deliver.ts";
-import { evaluatorControllers } from "./evaluator-controllers.ts";
+import { evaluatorControllers, type EvaluatorPorts } from "./evaluator-controllers.ts";
 import { notifierController } from "./notifier.ts";
 import type { PeerObserver } from "./peer-observer.ts";
 
-export interface AlertParts extends Pick<CourierPorts, "gateway"> {
+export interface AlertParts extends Pick<CourierPorts, "gateway">, Pick<EvaluatorPorts, "onTraffic"> {
   readonly node: { readonly name: string };
   readonly dataDir: string;
   readonly samples: SampleFeed;
@@ -23,6 +23,7 @@ export function alertControllers({
   node,
   dataDir,
   samples,
+  onTraffic,
   sight,
   secrets,
   agents,
@@ -36,7 +37,7 @@ export function alertControllers({
     askAgents: (question) => agents.ask(question),
   };
   return [
-    ...evaluatorControllers({ registry, timers: systemClock, samples, onReports: sight.onReports }),
+    ...evaluatorControllers({ registry, timers: systemClock, samples, onTraffic, onReports: sight.onReports }),
     notifierController({
       gateway,
       timers: systemClock,

@@ -128,6 +128,8 @@ export class TelemetryService {
 
   readonly trafficTotalOf: TrafficHistory["totalOf"] = (service, tenant) => this.#traffic.totalOf(service, tenant);
 
+  readonly onTraffic: TrafficHistory["onRound"] = (listener) => this.#traffic.onRound(listener);
+
   get usage(): UsageParts {
     const { store, ask, clock } = this.#parts;
     return { world: store.world, ask, latest: this.feed.latest, now: clock() };

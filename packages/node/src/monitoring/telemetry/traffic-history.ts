@@ -13,9 +13,13 @@ import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-s
 import type { World } from "@aether/core/internal/kernel/world";
 import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
 import { readTurns } from "@aether/store/internal/turns";
+import type { TrafficRound } from "@aether/core/internal/monitoring/alert-evaluation/traffic-evaluator";
 
 /** With the most routings that a cluster can have, each is read in every fourth round. */
 const routingsPerRound = 250;
+
+/** `at` is cluster time. */
+export type TrafficListener = (round: TrafficRound, at: number) => void;
 
 interface Kept {
   /** Tells the routing from an earlier one of its name, which may have been another tenant's. */
@@ -32,6 +36,7 @@ export class TrafficHistory {
   readonly #world: World;
   readonly #read: ReadTraffic;
   readonly #kept = new Map<string, Kept>();
+  readonly #listeners = new Set<TrafficListener>();
   /** The routings that have not been read in this pass over all of them. */
   #waiting: string[] = [];
 
@@ -40,28 +45,40 @@ export class TrafficHistory {
     this.#read = read;
   }
 
+  /** Returns the unsubscriber. */
+  onRound(listener: TrafficListener): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
   async round(at: number): Promise<void> {
     if (this.#waiting.length === 0) await readTurns.run(this.#beginPass());
     const names = this.#waiting.splice(0, routingsPerRound);
     const readings = await this.#read(names);
+    const round = new Map<string, Traffic>();
     for (const name of names) {
       if (readTurns.due) await readTurns.next();
       const kept = this.#kept.get(name);
       if (kept === undefined) continue;
       // Each entrance has its own rate, so that what one has counted while it did not answer makes no peak.
       let perSecond = noTraffic;
+      let counted = noTraffic;
       let since = -Infinity;
       for (const reading of readings) {
         const before = kept.readAt.get(reading.entrance) ?? at;
         const sides = kept.meter.advance([reading]);
         kept.readAt.set(reading.entrance, at);
-        for (const side of sides.values()) kept.total = addTraffic(kept.total, side);
+        for (const side of sides.values()) counted = addTraffic(counted, side);
         if (before >= at) continue;
         for (const side of sides.values()) perSecond = addTraffic(perSecond, side, 1_000 / (at - before));
         since = Math.max(since, before);
       }
+      kept.total = addTraffic(kept.total, counted);
       if (since > -Infinity) kept.series.add(since, at, figuresOf(perSecond));
+      // An entrance's first reading only sets its start, and says nothing of the service.
+      if (since > -Infinity || readings.length === 0) round.set(name, counted);
     }
+    for (const listener of this.#listeners) listener(round, at);
   }
 
   series(service: string, now: number, lastMs: number): TrafficSeries {

@@ -2,7 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { findOutage, needsVolume } from "@aether/core/internal/delivery/outage/find";
+import { findOutage, needsVolume } from "@aether/core/internal/delivery/application/outage";
 import { registry } from "@aether/core/internal/registry";
 import { secretTerms } from "@aether/core/internal/storage/backup/generated-secrets";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";

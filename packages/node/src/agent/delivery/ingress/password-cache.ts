@@ -3,6 +3,7 @@
  * Passwords stay in use through an outage of the members, but not once the entrance knows that their secret has changed or is gone.
  */
 import { isDeepStrictEqual } from "node:util";
+import { formatClosure } from "@aether/core/internal/delivery/routing/closure";
 import { passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -45,7 +46,7 @@ export class PasswordCache {
 
   get faults(): readonly string[] {
     return [...this.#byPath].flatMap(([path, { held, fault }]) =>
-      held === null && fault !== null ? [`the routes with the passwords ${path} are closed: ${fault}`] : [],
+      held === null && fault !== null ? [formatClosure(path, fault)] : [],
     );
   }
 

@@ -1,5 +1,5 @@
 /**
- * Says why a service or a workload does not serve as declared. Every restore ends by asking here.
+ * Says why a service or a workload does not serve as declared. The rule `service-down` asks here, and so does the end of every restore.
  *
  * The checks follow the way from the data to the visitor: secrets, volumes, instances, the release, and the entrances. A change that is ordered
  * and has not begun counts too, because the instances that it will stop are still ready.
@@ -14,26 +14,33 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { volumesOfWorkload, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { secrets } from "../../workloads/secret/state.ts";
-import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads, wantsInstances } from "../../workloads/workload/state.ts";
-import { findServiceFailure } from "../application/failure.ts";
-import { computeSides, type Side } from "../application/sides.ts";
-import { services, type Service, endsUpStopped } from "../application/state.ts";
+import { findServiceFailure } from "./failure.ts";
+import { computeSides, type Side } from "./sides.ts";
+import { services, type Service, endsUpStopped } from "./state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { entrances } from "../ingress/state.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { entrancesBehind } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
+import type { Finding } from "../../kernel/condition.ts";
+import { listNeeded, serviceOrWorkload } from "../../scheduling/workload/trace.ts";
+import { describeMissingData, volumeUnavailable } from "../../storage/backup/unavailable.ts";
+import { withTypableHints } from "../../workloads/names/resolve.ts";
+import { findClosedRoute, findMissingEntrance, routeClosed, routesUnserved } from "../routing/conditions.ts";
 
 interface Cause {
   readonly why: string;
   /** `starting` ends by itself, and `failing` may. `lasting` needs a person. So does `blocked`, in which the instances cannot even start. */
   readonly outlook: "starting" | "failing" | "lasting" | "blocked";
   readonly command?: string;
+  /** The rule that has found it, unless that is `service-down`. */
+  readonly rule?: string;
 }
 
-export interface Outage extends Required<Cause> {
+export interface Outage extends Cause {
+  readonly command: string;
   readonly id: string;
   /** As people write it. */
   readonly name: string;
@@ -51,7 +58,8 @@ export function findOutage(world: World, id: string, now: number): Outage | unde
   else if (workload !== undefined && workload.row.spec.service === undefined) cause = checkWorkload(world, workload, now);
   if (cause === undefined) return undefined;
   const name = fullNameOf(world, id);
-  return { id, name, application: service?.row.application ?? null, command: `aether why ${name}`, ...cause };
+  const command = withTypableHints(world, cause.command ?? `aether why ${name}`);
+  return { id, name, application: service?.row.application ?? null, ...cause, command };
 }
 
 /** Whether a restore of the volume can interrupt the service or workload. */
@@ -63,14 +71,16 @@ export function isAffectedBy(world: World, id: string, volume: string): boolean 
 
 /** Whether the service or workload mounts the volume, or uses a service that needs it. */
 export function needsVolume(world: World, id: string, volume: string): boolean {
-  const needed = new Set([id]);
-  // The loop also visits what it adds.
-  for (const service of needed) {
-    const used = world.by(workloads, "service", service).flatMap(({ row }) => listUsedServices(row.spec.template));
-    for (const other of used) needed.add(other);
-  }
-  return workloadsOfVolume(world, volume).some((user) => needed.has(world.get(workloads, user)?.row.spec.service ?? user));
+  const needed = listNeeded(world, id);
+  return workloadsOfVolume(world, volume).some((user) => needed.has(serviceOrWorkload(world, user)));
 }
+
+const causeOf = (condition: { readonly name: string }, { summary, next }: Finding, outlook: Cause["outlook"]): Cause => ({
+  rule: condition.name,
+  why: summary,
+  command: next.command,
+  outlook,
+});
 
 const starting = (why: string): Cause => ({ why, outlook: "starting" });
 
@@ -119,8 +129,7 @@ function checkWorkload(world: World, workload: Workload, now: number): Cause | u
   if (["running", "succeeded", "stopping", "stopped"].includes(state)) return undefined;
 
   const gone = volumesOfWorkload(world, workload.id).find((volume) => isDataGone(world, volume));
-  if (gone !== undefined)
-    return { why: `the data of volume ${gone.id} is missing`, outlook: "blocked", command: `aether volume show ${gone.id}` };
+  if (gone !== undefined) return causeOf(volumeUnavailable, describeMissingData(world, gone.id), "blocked");
   if (!isSettled(world) || world.count(agents) === 0)
     return { why: "no agent has joined, or not all have reported", outlook: "blocked", command: "aether node list" };
   const details = [`${state}, ${ready} of ${desired} ready`, ...(waiting?.reasons.map(({ text }) => text) ?? [])];
@@ -129,11 +138,14 @@ function checkWorkload(world: World, workload: Workload, now: number): Cause | u
 
 function checkRoutes(world: World, service: string, { release, ready }: Side): Cause | undefined {
   if (release.routes.length === 0 || ready.length === 0) return undefined;
-  if (world.count(entrances) === 0)
-    return { why: "no node is an entrance", outlook: "lasting", command: "aether ingress open NODE" };
+  const lack = findMissingEntrance(world);
+  if (lack !== null) return causeOf(routesUnserved, lack, world.count(entrances) === 0 ? "lasting" : "failing");
   if (routeAddresses(world, release.routes).length === 0)
     return { why: "no entrance serves", outlook: "failing", command: "aether ingress list" };
-  const routed = world.get(routings, service)?.row.routing.sides.flatMap(({ instances }) => instances) ?? [];
+  const routing = world.get(routings, service)?.row;
+  const closure = routing && findClosedRoute(world, routing);
+  if (closure) return causeOf(routeClosed, closure, "failing");
+  const routed = routing?.routing.sides.flatMap(({ instances }) => instances) ?? [];
   const isRouted = routed.some((instance) => ready.some(({ id }) => id === instance.id));
   return isRouted && entrancesBehind(world, service).length === 0 ? undefined : starting("not all entrances lead to it yet");
 }

@@ -1,0 +1,42 @@
+/** The finding for a service that has served, and has no ready instance now. */
+import type { Condition } from "../../kernel/condition.ts";
+import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { placementPresence } from "../../workloads/placement/eligibility.ts";
+import { isActive, isUnready, placements, type Placement } from "../../workloads/placement/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { routings } from "../routing/state.ts";
+import { findOutage } from "./outage.ts";
+import type { ServiceRow } from "./state.ts";
+
+/** For so long after its start, an instance may fail its checks. */
+const startMs = 60_000;
+
+export const serviceDown: Condition<ServiceRow> = {
+  name: "service-down",
+  about: "a service of an application has no ready instance",
+  severity: "critical",
+  effect: "visitors",
+  forMs: 20_000,
+  recheckMs: 5_000,
+  trace: traceWork,
+  check(row, id, world, now) {
+    // A first release has its deployment to report on it.
+    if (row.stable === null || !isDown(world, id) || world.get(routings, id)?.row.maintenance !== undefined) return null;
+    const outage = findOutage(world, id, now);
+    if (outage === undefined) return null;
+    const active = world
+      .by(workloads, "service", id)
+      .flatMap((release) => world.by(placements, "workload", release.id))
+      .filter((placement) => isActive(placement.row));
+    // An instance that stays runs on without the cluster, and its node has its own alert.
+    if (active.some((each) => each.row.stay === true && placementPresence(world, each.row) === "lost")) return null;
+    const isStarting = outage.outlook === "starting";
+    if (isStarting && !active.some((placement) => hasFailedToStart(placement, now))) return "unknown";
+    return {
+      summary: `service ${outage.name} is down: ${isStarting ? "no instance is ready" : outage.why}`,
+      next: { when: "to see why", command: `aether why ${outage.name}` },
+    };
+  },
+};
+
+const hasFailedToStart = ({ row }: Placement, now: number): boolean => isUnready(row) && now - row.since > startMs;

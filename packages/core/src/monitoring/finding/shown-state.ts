@@ -1,0 +1,20 @@
+/** The state that commands and the dashboard show in their lists. The field `state` keeps its released values. It loads no schemas. */
+import type { ServiceShown } from "../../delivery/application/shapes.ts";
+import type { ListedFindings } from "../alert/events.ts";
+
+/** Nothing with a critical finding is shown as running. */
+export const shownState = <State extends string>(item: {
+  readonly state: State;
+  readonly findings?: ListedFindings;
+}): State | "failing" => (item.state === "running" && item.findings?.[0]?.severity === "critical" ? "failing" : item.state);
+
+export function shownServiceState(service: ServiceShown): ServiceShown["state"] | "failing" | "down" | "unreachable" {
+  const { state, failing, ready, findings = [] } = service;
+  if (failing !== undefined) return "failing";
+  if (state === "degraded" && ready === 0) return "down";
+  return state === "running" && findings.some(({ rule }) => rule === "routes-unserved") ? "unreachable" : shownState(service);
+}
+
+/** What the instances show now comes first, because a finding's words may be a minute old. */
+export const describeProblem = ({ failing, trouble, findings }: ServiceShown): string | undefined =>
+  failing?.reason ?? trouble ?? findings?.[0]?.summary;

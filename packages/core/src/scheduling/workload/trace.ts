@@ -1,0 +1,84 @@
+/**
+ * Finds where the trouble of a service or a workload begins. It follows `uses` to the last service that has no ready instance, and from
+ * there to a lost node. It also says whether that service is down for work that an operator has ordered.
+ */
+import { agents } from "../../cluster/agent/state.ts";
+import { services } from "../../delivery/application/state.ts";
+import { activeOf } from "../../delivery/deployment/state.ts";
+import { nodeOrigin, type Trace } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { volumeMigrations } from "../../migration/volume/state.ts";
+import { isOpen, volumeJobs } from "../../storage/job/state.ts";
+import { isReady, type Workload } from "../../workloads/placement/instances.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
+import { listUsedServices } from "../../workloads/spec/bindings.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+
+/** A restart, or an update in place, that takes longer is no longer taken for planned. */
+const restartMsMax = 600_000;
+
+export function traceWork(world: World, id: string, now: number): Trace {
+  const own = serviceOrWorkload(world, id);
+  const down = [...listNeeded(world, own)].findLast((each) => isDown(world, each));
+  const root = down ?? own;
+  const wanted = wantedWorkloads(world, root);
+  const nodes = wanted.flatMap((workload) => nodesOf(world, workload));
+  const lost = nodes.find(({ row }) => row.duty === "on-duty" && row.contact === "lost");
+  if (lost !== undefined) return { origin: nodeOrigin(lost.id) };
+  const origin = `service/${root}`;
+  if (down === undefined) return { origin };
+  const isDrained = nodes.length > 0 && nodes.every(({ row }) => row.duty === "draining" || row.duty === "decommissioned");
+  return { origin, isPlanned: isDrained || wanted.some((each) => isDataMoving(world, each) || isRestarting(world, each, now)) };
+}
+
+/** The service or workload itself, then what it uses, and so on. */
+export function listNeeded(world: World, id: string): ReadonlySet<string> {
+  const needed = new Set([id]);
+  // The loop also visits what it adds.
+  for (const each of needed)
+    for (const used of workloadsOf(world, each).flatMap(({ row }) => listUsedServices(row.spec.template))) needed.add(used);
+  return needed;
+}
+
+/** A release counts as its service. */
+export const serviceOrWorkload = (world: World, id: string): string => world.get(workloads, id)?.row.spec.service ?? id;
+
+function workloadsOf(world: World, id: string): readonly Workload[] {
+  const releases = world.by(workloads, "service", id);
+  return releases.length > 0 ? releases : [world.get(workloads, id) ?? []].flat();
+}
+
+const wantedWorkloads = (world: World, id: string) => workloadsOf(world, id).filter(({ row }) => wantsInstances(row));
+
+/** Whether it should run, and no instance of any release is ready. */
+export function isDown(world: World, id: string): boolean {
+  const wanted = wantedWorkloads(world, id);
+  const hasReady = (workload: Workload) => world.by(placements, "workload", workload.id).some((each) => isReady(world, each));
+  return wanted.length > 0 && !wanted.some(hasReady);
+}
+
+/** The nodes of its volumes, and of each instance's newest placement. */
+function nodesOf(world: World, { id }: Workload) {
+  const oldestFirst = world.by(placements, "workload", id).toSorted((a, b) => a.row.serial - b.row.serial);
+  const placed = new Map(oldestFirst.filter(({ row }) => row.stop !== "unwanted").map(({ row }) => [row.slot, row.node]));
+  const stored = volumesOfWorkload(world, id).flatMap(({ row }) => (isShared(row.driver) ? [] : row.node));
+  return [...new Set([...stored, ...placed.values()])].flatMap((node) => world.get(agents, node) ?? []);
+}
+
+const isDataMoving = (world: World, workload: Workload): boolean =>
+  volumesOfWorkload(world, workload.id).some(
+    ({ id }) =>
+      world.by(volumeJobs, "volume", id).some(({ row }) => isOpen(row) && row.task.kind === "restore") ||
+      world.by(volumeMigrations, "volume", id).some(({ row }) => row.commit === null),
+  );
+
+function isRestarting(world: World, { at, row }: Workload, now: number): boolean {
+  const { service } = row.spec;
+  if (service === undefined || now - at > restartMsMax) return false;
+  const deployment = activeOf(world, service)?.row;
+  return (
+    world.get(services, service)?.row.order !== undefined || (deployment?.state === "preparing" && deployment.release.inPlace)
+  );
+}

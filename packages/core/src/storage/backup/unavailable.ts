@@ -1,0 +1,65 @@
+/** The finding for data that a workload needs and cannot have. A volume with a second copy has `volume-waits` and `volume-degraded`. */
+import { agents } from "../../cluster/agent/state.ts";
+import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
+import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
+import { nodeOrigin, type Condition, type Finding } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import { isReady, type Workload } from "../../workloads/placement/instances.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { isDataGone } from "./gone-data.ts";
+import { catalogOf } from "./state.ts";
+import { volumes } from "../volume/state.ts";
+
+export const volumeUnavailable: Condition = {
+  name: "volume-unavailable",
+  about: "the only copy of a volume in use is on a lost node, or its data is missing",
+  severity: "critical",
+  effect: "data",
+  forMs: 5_000,
+  alsoOf: volumes.name,
+  check(_row, id, world) {
+    const volume = world.get(volumes, id);
+    if (volume === undefined) return null;
+    const { row } = volume;
+    if (row.wanted !== "kept" || !row.used || isShared(row.driver)) return null;
+    const isStranded = row.drbd === undefined && row.replica?.copy == null && isLost(world, row.node);
+    if (!isStranded && !isDataGone(world, volume)) return null;
+    const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name) ?? []);
+    const user = users.find((each) => wantsInstances(each.row));
+    if (user === undefined) return null;
+    if (isStranded) return describeStranded(world, id, row.node, user);
+    return { ...describeMissingData(world, id), origin: `service/${user.row.spec.service ?? user.id}` };
+  },
+};
+
+export function describeMissingData(world: World, id: string): Finding {
+  const next =
+    catalogOf(world, id).backups.length > 0
+      ? { when: "to bring it back from its last backup", command: `aether volume restore ${id}` }
+      : { when: "it has no known backup; to see what is left", command: `aether volume show ${id}` };
+  return { summary: `the data of volume ${id} is missing`, next, needsPerson: true };
+}
+
+/** A drained node may be switched off. */
+function isLost(world: World, node: string): boolean {
+  const agent = world.get(agents, node)?.row;
+  return agent?.contact === "lost" && agent.duty !== "decommissioned" && !isDownOnPurpose(world, node);
+}
+
+function describeStranded(world: World, id: string, node: string, user: Workload): Finding | null {
+  const { type, template, service = user.id } = user.row.spec;
+  // These run on without the cluster, and their node has its own alert.
+  if (type === "daemon" || template.stay === true) return null;
+  const hasReadyInstance = world.by(placements, "workload", user.id).some((each) => isReady(world, each));
+  return {
+    summary: `the only copy of volume ${id} is on the lost node ${node}, and ${fullNameOf(world, service)} needs it`,
+    next: recoveryRemedy(world, node) ?? { when: "to see what is left", command: `aether volume show ${id}` },
+    origin: nodeOrigin(node),
+    needsPerson: true,
+    ...(hasReadyInstance && { severity: "warning", effect: "redundancy" }),
+  };
+}

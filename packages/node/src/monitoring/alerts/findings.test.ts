@@ -1,0 +1,240 @@
+/** Findings over the real controllers of deployments: what `health`, the alerts and the lists say of one fault. */
+import { showService } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { formatClosure } from "@aether/core/internal/delivery/routing/closure";
+import { addTraffic, latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/traffic";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
+import { alerts } from "@aether/core/internal/monitoring/alert/state";
+import { listFindings } from "@aether/core/internal/monitoring/finding/list";
+import { shownServiceState, shownState } from "@aether/core/internal/monitoring/finding/shown-state";
+import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { registry } from "@aether/core/internal/registry";
+import { VolumeBound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
+import { showVolume } from "@aether/core/internal/storage/volume/show";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { describe, expect, it } from "vitest";
+import { makeLog } from "../../base/process/log.ts";
+import { Runner } from "../../cluster/runner/runner.ts";
+import { serviceText, Site } from "../../delivery/deployments/testing/site.ts";
+import type { TrafficListener } from "../telemetry/traffic-history.ts";
+import { evaluatorControllers } from "./evaluator-controllers.ts";
+
+const database =
+  '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nports = [{ name = "sql", protocol = "tcp" }]\n' +
+  'volumes = [{ name = "data", path = "data", size = "1MiB" }]\n';
+const withDatabase = serviceText(1, 'uses = ["db"]') + database;
+const ignore = () => (): void => undefined;
+
+class WatchedSite extends Site {
+  #onTraffic: TrafficListener | undefined;
+
+  constructor() {
+    super();
+    const { store, clock } = this;
+    const onTraffic = (listener: TrafficListener) => {
+      this.#onTraffic = listener;
+      return ignore();
+    };
+    const controllers = evaluatorControllers({
+      registry,
+      timers: clock,
+      samples: { onRound: ignore },
+      onReports: ignore,
+      onTraffic,
+    });
+    void new Runner(controllers, { node: "n1", store, timers: clock, clock, log: makeLog(ignore(), () => new Date(0)) });
+    // The instances of a lost node are replaced while the entrance still lists them, which `Site` takes for a fault.
+    this.onEntry = ignore();
+    for (const node of ["a1", "a2", "edge"]) this.reportAgent(node, { version: "0.8.0", level: 8 });
+    this.reportEntrance("serving");
+  }
+
+  get findings(): readonly string[] {
+    return listFindings(this.world, operator).map(({ id, severity }) => `${id} ${severity}`);
+  }
+
+  stateOf(service: string): string {
+    return shownServiceState(showService(this.world, this.world.get(services, service)!, this.clock.now()));
+  }
+
+  reportEntrance(phase: string, message = ""): void {
+    expect(this.receipt("edge", "ReportEntrance", "edge", { phase, proxy: "builtin", host: "192.0.2.1", message }).ok).toBe(true);
+  }
+
+  /** Rounds of 10 s, in each of which `web` gets this traffic. */
+  async visit(rounds: number, ...traffic: readonly Traffic[]): Promise<void> {
+    for (let round = 0; round < rounds; round++) {
+      this.#onTraffic?.(new Map([["web", traffic.reduce((sum, each) => addTraffic(sum, each), noTraffic)]]), this.clock.now());
+      await this.pass(10_000);
+    }
+  }
+}
+
+function client(group: number, requests: number, { errors = 0, path = "/", ms = 4 } = {}): Traffic {
+  const own = { requests, errors, latency: noTraffic.latency.with(latencyBucket(ms), requests), hung: 0 };
+  const clients = Array.from({ length: 8 }, (_, place) => (place === group ? own : { ...noTraffic, hung: 0 }));
+  return { ...noTraffic, ...own, clients, failedPaths: errors > 0 ? [path] : [] };
+}
+
+const failing = client(0, 10, { errors: 10 });
+
+async function serving(text = serviceText(1)): Promise<WatchedSite> {
+  const site = new WatchedSite();
+  await site.deploy(text);
+  await site.pass(70_000);
+  expect(site.world.count(alerts)).toBe(0);
+  return site;
+}
+
+describe("requests", () => {
+  it("that fail make the site failing in every view, from their onset until they succeed", async () => {
+    const site = await serving();
+    const began = site.clock.now();
+    await site.visit(3, failing);
+    expect(site.findings).toEqual(["route-failing:web critical"]);
+    const [finding] = listFindings(site.world, operator);
+    expect(finding).toMatchObject({ effect: "visitors", remedies: [{ arguments: ["aether", "why", "shop/web"] }] });
+    expect(Math.abs(finding!.onset! - began)).toBeLessThan(1_000);
+    expect(evaluateHealth(site.world, 1)).toMatchObject({ status: "critical", headline: finding?.summary });
+    expect([site.stateOf("web"), shownState(site.show("web-r1"))]).toEqual(["failing", "failing"]);
+    await site.visit(1, client(0, 10));
+    expect([site.findings, site.stateOf("web")]).toEqual([[], "running"]);
+  });
+
+  it("of a quiet site count over several rounds, and a release ends the alert without a visitor", async () => {
+    const site = await serving();
+    for (let visitor = 0; visitor < 6; visitor++) {
+      await site.visit(1, client(visitor, 1, { errors: 1 }));
+      await site.visit(2);
+    }
+    expect(site.findings).toEqual(["route-failing:web critical"]);
+    await site.deploy(serviceText(2));
+    await site.visit(1);
+    expect(site.findings).toEqual([]);
+  });
+
+  it.each([
+    ["the only visitor, who repeats a broken URL", 12, [client(0, 50, { errors: 50, path: "/order/abc" })]],
+    ["one visitor among others who are served", 12, [client(0, 500, { errors: 500 }), client(1, 10)]],
+    ["one burst", 1, [failing]],
+  ])("page nobody for %s", async (_, rounds, traffic) => {
+    const site = await serving();
+    await site.visit(rounds, ...traffic);
+    await site.visit(6);
+    expect(site.world.count(alerts)).toBe(0);
+  });
+
+  it("are watched by an operator's own rules, for the services that those name", async () => {
+    const site = await serving();
+    const set = (id: string, more: object) =>
+      site.refusal({ type: "SetAlertRule", id, settings: { kind: "above", forMs: 20_000, ...more } });
+    set("errors", { measure: "errors", warning: 5, subjects: "shop/*" });
+    set("elsewhere", { measure: "errors", warning: 5, subjects: "blog/*" });
+    set("slow", { measure: "latency", warning: 500, critical: 750 });
+    expect(set("odd", { measure: "errors", kind: "below", warning: 1 })).toContain("use --above");
+    await site.pass();
+    await site.visit(4, client(0, 100, { ms: 5_000 }), client(1, 100));
+    expect(site.findings).toEqual([]);
+    await site.visit(4, ...[0, 1].map((group) => client(group, 100, { errors: 10, ms: 600 })));
+    expect(site.findings).toEqual(["errors:web warning", "slow:web warning"]);
+  });
+});
+
+describe("routes", () => {
+  it("are closed by bad passwords, which only their own tenant learns", async () => {
+    const site = new WatchedSite();
+    site.must("SetTenant", "acme", {
+      tenant: {
+        quota: {},
+        vlan: null,
+        policy: { pools: ["default"], priorityMax: 50, kinds: ["process"], hosts: ["web.example.com"] },
+      },
+    });
+    const guarded = serviceText(1).replace('.com" }', '.com", password_secret = "staff" }');
+    await site.deploy(guarded, undefined, { tenant: "acme" });
+    site.reportEntrance(
+      "serving",
+      `${formatClosure("tenants/acme/staff", "line 1 has a hash")}; ${formatClosure("other", "gone")}`,
+    );
+    await site.pass(20_000);
+    expect(listFindings(site.world, { name: "ada@acme", role: "viewer" })).toMatchObject([
+      { id: "route-closed:web", summary: expect.stringMatching(/web.example.com.* is closed.*line 1 has a hash$/) },
+    ]);
+    expect(listFindings(site.world, { name: "bob@rival", role: "viewer" })).toEqual([]);
+    site.reportEntrance("serving");
+    await site.pass(2_000);
+    expect(site.findings).toEqual([]);
+  });
+
+  it("lead nowhere when their entrance fails, is drained or is lost, and only the drain is no emergency", async () => {
+    const site = await serving();
+    site.reportEntrance("failed", "the port is taken");
+    await site.pass(35_000);
+    expect([site.findings, site.stateOf("web")]).toEqual([["routes-unserved:web critical"], "unreachable"]);
+    site.reportEntrance("serving");
+    await site.contact("edge", "lost");
+    await site.pass(65_000);
+    expect(site.findings).toEqual(["routes-unserved:web critical", "node-lost:edge warning"]);
+    await site.contact("edge", "reachable");
+    await site.order("DrainAgent", "edge", { reason: "" });
+    site.reportEntrance("waiting", "the node is drained");
+    await site.pass(65_000);
+    expect(listFindings(site.world, operator)).toMatchObject([
+      { severity: "warning", remedies: [{ command: "aether ingress open a1" }] },
+    ]);
+  });
+});
+
+describe("a database", () => {
+  it("whose node is lost is named at once, and leads all that follows from it", async () => {
+    const site = await serving(withDatabase);
+    const volume = site.world.get(volumes, "db.0.data")!;
+    const { node } = volume.row;
+    await site.contact(node, "lost");
+    await site.visit(1, failing);
+    expect(site.findings[0]).toBe("volume-unavailable:db.0.data critical");
+    await site.visit(2, failing);
+    expect(site.findings).toEqual(expect.arrayContaining(["service-down:db critical", "route-failing:web critical"]));
+    const { headline, reasons } = evaluateHealth(site.world, 1);
+    expect(headline).toContain(`is on the lost node ${node}, and shop/db needs it`);
+    expect(new Set(reasons.map(({ origin }) => origin))).toEqual(new Set([`node/${node}`]));
+    expect(site.stateOf("db")).toBe("down");
+    expect(showVolume(site.world, volume, 0).findings).toMatchObject([{ rule: "volume-unavailable" }]);
+    await site.contact(node, "reachable");
+    await site.visit(2, client(0, 10));
+    expect(site.findings).toEqual([]);
+  });
+
+  it("whose node is drained raises only warnings, also for its clients", async () => {
+    const site = await serving(withDatabase);
+    await site.order("DrainAgent", site.world.get(volumes, "db.0.data")!.row.node, { reason: "" });
+    await site.visit(15, failing);
+    expect(site.findings).toEqual(expect.arrayContaining(["service-down:db warning", "route-failing:web warning"]));
+    expect([...site.world.all(alerts)].filter(({ row }) => row.peak === "critical")).toEqual([]);
+  });
+
+  it("that awaits its restore is no healthy cluster", async () => {
+    const site = new WatchedSite();
+    const binding = { node: "gone", driver: "folder", sizeBytes: 2 ** 20, tenant: null } as const;
+    site.apply([VolumeBound.of("db.0.data", binding), VolumeUsed.of("db.0.data", {})]);
+    await site.pass(10_000);
+    expect(site.findings).toEqual([]);
+    await site.run("db", {}, { volumes: [{ name: "data", path: "data", sizeBytes: 2 ** 20, driver: "folder" }] });
+    await site.pass(10_000);
+    expect(evaluateHealth(site.world, 1)).toMatchObject({
+      status: "critical",
+      headline: "the data of volume db.0.data is missing",
+    });
+  });
+});
+
+it("a service whose instances all fail their checks is down, and one that is stopped is not", async () => {
+  const site = await serving();
+  site.reportOf = () => ({ health: "unhealthy" });
+  await site.pass(30_000);
+  expect(site.findings).toEqual(["service-down:web critical"]);
+  await site.order("ScaleService", "web", { total: 0, floor: 0, cause: "" });
+  await site.pass(5_000);
+  expect(site.findings).toEqual([]);
+});
