@@ -65,7 +65,8 @@ export const backupCommands: readonly CommandSpec[] = [
     about:
       "All volumes hold the same moment. It needs no repository, and is lost with a\nnode. To go back: aether app restore NAME --snapshot SNAPSHOT",
     examples: [{ line: "aether app snapshot create shop --name before-upgrade", about: "" }],
-    args: [target],
+    // An argument would hide a flag of its name.
+    args: [{ ...target, name: "app" }],
     flags: [text("name", "NAME", "default: the time"), ...following],
     outputs: tableAndJson,
     load: () => import("./snapshot-create.ts"),

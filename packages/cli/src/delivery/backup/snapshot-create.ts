@@ -6,7 +6,7 @@ import { checkedSnapshot } from "../../storage/volume/backup-api.ts";
 import { formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, withTarget } from "./target.ts";
 
-/** `aether app snapshot create NAME`. */
+/** `aether app snapshot create APP`. */
 export const run = withTarget(async (target) => {
   const { api, call, shell, application, scope, name } = target;
   const snapshot = checkedSnapshot(call.text("name") ?? timeName());

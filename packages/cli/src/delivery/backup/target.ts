@@ -31,7 +31,7 @@ export interface Target extends Session {
 export const withTarget = (use: (target: Target) => Promise<void>): Run =>
   withBackups(async (session) => {
     await requireFeature(session.api, "backupSets", "the backup of an application");
-    const given = session.call.arg("name").toLowerCase();
+    const given = (session.call.args["app"] ?? session.call.arg("name")).toLowerCase();
     const [first] = servicesNamed(await readServices(session.api), given);
     if (first === undefined || first.application === given)
       return use({ ...session, application: given, scope: {}, name: given });
