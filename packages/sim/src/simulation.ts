@@ -27,6 +27,7 @@ import { calm } from "./net/network.ts";
 import { LastDisk } from "./profiles/cluster/recovery/last-disk.ts";
 import { prefixed, sumCounts } from "./counts.ts";
 import { RollingUpgrade } from "./profiles/cluster/upgrade/rolling-upgrade.ts";
+import { RehearsedLoss } from "./profiles/rehearsal/rehearsal.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan/plan.ts";
 import type { RunReport } from "./run-report.ts";
@@ -86,6 +87,7 @@ class Simulation {
   async run(): Promise<void> {
     const { plan, world } = this.cluster;
     await this.#form();
+    if (plan.profile === "rehearsals") return this.#rehearse();
     for (let i = 1; i <= plan.clients; i++) this.#clients.push(new Client(this.cluster, i));
     for (let i = 1; i <= plan.restorers; i++) this.#restorers.push(new Restorer(this.cluster, i, this.#backups));
     for (const load of [...this.#clients, ...this.#restorers]) load.start();
@@ -148,6 +150,19 @@ class Simulation {
   async #must(rule: string, limitMs: number, met: () => boolean, state = () => describeNodes(this.cluster.nodes)): Promise<void> {
     if (await this.#pass(this.cluster.world.now + limitMs, met)) return;
     throw new Violation(rule, `not within ${limitMs} ms: ${state()}`);
+  }
+
+  /** Such a run ends with its dead nodes, so it has none of the phases in which all come back. */
+  async #rehearse(): Promise<void> {
+    const { agents, workloads } = this.#domains;
+    const { world } = this.cluster;
+    const pass = (ms: number): Promise<boolean> => {
+      const until = world.now + ms;
+      world.after(ms, null, "rehearsal", () => undefined);
+      return this.#pass(until, () => world.now >= until);
+    };
+    agents?.start();
+    if (workloads !== undefined) await new RehearsedLoss(workloads, pass).run();
   }
 
   async #form(): Promise<void> {

@@ -3,6 +3,7 @@ import { alertGroups, alertCommands } from "./alerts/commands.ts";
 import { dashboardCommands } from "./dashboard/commands.ts";
 import { logSinkCommands, logSinkGroup } from "./log-sink/commands.ts";
 import { otlpCommands } from "./otlp/commands.ts";
+import { rehearseCommand } from "./rehearsal/commands.ts";
 import { whyCommand } from "./why/commands.ts";
 
 export const monitoring: Domain = {
@@ -14,6 +15,6 @@ export const monitoring: Domain = {
     { path: ["cluster", "otlp"], summary: "Send metrics to an OpenTelemetry collector" },
     logSinkGroup,
   ],
-  commands: [...dashboardCommands, ...alertCommands, whyCommand, ...otlpCommands, ...logSinkCommands],
+  commands: [...dashboardCommands, ...alertCommands, whyCommand, rehearseCommand, ...otlpCommands, ...logSinkCommands],
   completion: { kinds: ["alert", "alert-rule", "receiver"], load: () => import("./completion.ts") },
 };

@@ -28,14 +28,15 @@ export class DraftWorld implements World {
   }
 
   /** Returns a function that takes these events back. Events are not expanded. */
-  apply(events: readonly DomainEvent[]): () => void {
+  apply(events: readonly DomainEvent[], at = this.#context.at): () => void {
+    const context = { ...this.#context, at };
     const replaced = events.map((event) => {
       const noun = this.#registry.nounOf(event.type);
       if (noun === undefined) throw new Error(`no noun has the event ${event.type}`);
       const { id } = event;
-      const { index, at } = this.#context;
+      const { index } = context;
       const before = this.get(noun, event.id);
-      const row = noun.evolve(before?.row, event, this.#context);
+      const row = noun.evolve(before?.row, event, context);
       this.#put(noun, id, row === undefined ? undefined : { id, version: (before?.version ?? 0) + 1, index, at, row });
       return () => this.#put(noun, id, before);
     });

@@ -215,6 +215,7 @@ export const featureTable = {
   findings: { level: 8, title: "findings with their onset, effect and remedies" },
   trafficRules: { level: 8, title: "alert rules on the errors and latency of services" },
   packages: { level: 8, title: "packages" },
+  rehearsals: { level: 8, title: "rehearsals of the loss of nodes" },
   createdResources: { level: 8, title: "load balancers that Aether creates" },
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },
   resticOfCopies: { level: 8, agents: true, title: "DRBD copies on nodes that can back them up" },

@@ -7,6 +7,7 @@ import { metricsExport } from "./metrics-export/metrics-export.ts";
 import { metricsTargetRoutes } from "./metrics-targets/routes.ts";
 import { overviewRoutes } from "./overview/routes.ts";
 import { receiver } from "./receiver/receiver.ts";
+import { rehearsalRoutes } from "./rehearsal/routes.ts";
 import { telemetryRoutes } from "./telemetry/routes.ts";
 import { threshold } from "./threshold/threshold.ts";
 import { whyRoutes } from "./why/routes.ts";
@@ -14,5 +15,5 @@ import { whyRoutes } from "./why/routes.ts";
 export const monitoringDomain: Domain = {
   nouns: [metricsExport, alert, silence, threshold, receiver, logSink],
   secretGrants: [logSinkGrant],
-  routes: [findingRoutes, verdictRoutes, overviewRoutes, telemetryRoutes, whyRoutes, metricsTargetRoutes],
+  routes: [findingRoutes, verdictRoutes, overviewRoutes, telemetryRoutes, whyRoutes, rehearsalRoutes, metricsTargetRoutes],
 };

@@ -11,6 +11,7 @@ import { memberMetrics, type MetricSources } from "./metrics/member-metrics.ts";
 import { otlpHandlers } from "./metrics/otlp-handlers.ts";
 import { MetricsService } from "./metrics/service.ts";
 import { readinessHandler } from "./metrics/status-handlers.ts";
+import { rehearsalHandler } from "./rehearsal/handler.ts";
 import { startWatching, watchingHandlers } from "./watching.ts";
 import { causeController } from "./why/cause-controller.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
@@ -62,6 +63,7 @@ export const monitoringModule = defineModule({
     serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
     serve(verdictHandlers, (s) => s);
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
+    serve([rehearsalHandler], (s) => ({ ...s.operations, agents: s.agents }));
     serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
   },
 });

@@ -8,13 +8,11 @@ import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { previewStakes } from "@aether/core/internal/sources/apply/preview-stakes";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
-import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
-
-const withinMs = 1_000;
+import { askForBids } from "../workloads/scheduler/ask-for-bids.ts";
 
 export type PlanParts = WorldParts & AgentParts;
 
@@ -51,7 +49,7 @@ export async function makePlan(
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };
   const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
   const { names, needs } = listBidders(after, demands);
-  return { ...plan, fit: estimateFit(after, demands, await askForBids(d, names, needs)) };
+  return { ...plan, fit: estimateFit(after, demands, await askForBids(d.agents, names, needs)) };
 }
 
 export async function planDrain(d: PlanParts, node: string): Promise<DrainFit> {
@@ -59,14 +57,6 @@ export async function planDrain(d: PlanParts, node: string): Promise<DrainFit> {
   const { names, needs } = listBidders(d.store.world, demands);
   const hasBackups = demands.some(({ spec }) => spec.backup?.repository !== undefined);
   const asked = names.filter((name) => name !== node || hasBackups);
-  const answers = await askForBids(d, asked, needs);
+  const answers = await askForBids(d.agents, asked, needs);
   return estimateDrain(d.store.world, node, demands, answers);
-}
-
-/** By node. Null for one that has not answered. */
-async function askForBids(d: PlanParts, names: readonly string[], needs: readonly string[]): Promise<Record<string, unknown>> {
-  const body: Announcement = { v: bidVersion, pools: {}, requests: [{ pool: "default", reservation: noReservation, needs }] };
-  const replies = names.length === 0 ? [] : await d.agents.ask({ names, topic: bidTopic, body, withinMs });
-  const heard = new Map(replies.map((reply) => [reply.name, reply.body]));
-  return Object.fromEntries(names.map((name) => [name, heard.get(name) ?? null]));
 }

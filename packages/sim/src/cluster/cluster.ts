@@ -71,7 +71,7 @@ export class Cluster {
   settlingSince = Infinity;
   /** Sees every process of the present build that begins to take part. */
   onRuns: (parts: StartParts, running: Running, liveness: Liveness) => void = () => undefined;
-  askAgents: (asker: StartParts, question: Question) => Promise<readonly Reply[]> = () => Promise.resolve([]);
+  askAgents: (asker: Pick<StartParts, "node">, question: Question) => Promise<readonly Reply[]> = () => Promise.resolve([]);
   /** In runs with alerts. */
   alertsOf: (parts: StartParts, running: Running) => readonly NodeController[] = () => [];
   /** In runs with workloads. */

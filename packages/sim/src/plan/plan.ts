@@ -13,6 +13,7 @@ import { withEverything } from "./everything.ts";
 import { besideFences, drawFences, type FencesPlan } from "./fencing.ts";
 import { withNetwork, type NetworkRunPlan } from "./network.ts";
 import { withOutages, type OutagesPlan } from "./outages.ts";
+import { withRehearsal } from "./rehearsal.ts";
 import { shortened } from "./short.ts";
 import { withUpgrade, type UpgradePlan } from "./upgrade.ts";
 import { drawWorkloads, hasWorkloads, type WorkloadsPlan } from "./workloads.ts";
@@ -44,6 +45,7 @@ type AgentProfile =
   | "replication"
   | "flips"
   | "network"
+  | "rehearsals"
   | "outages"
   | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "clocks" | AgentProfile | "none";
@@ -176,6 +178,7 @@ export function drawPlan(options: RunOptions): Plan {
     const without = [...notWithClocks, ...(options.without ?? [])];
     return withClocks(drawPlan({ seed, without, agents: false }), options.forMs, off);
   }
+  if (options.rehearsals === true) return withRehearsal(drawPlan({ seed, fences: true, without: faultKinds }));
   const outages = () => withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
   if (options.everything === true && options.short === true) return shortened(withEverything(outages(), off));
   if (options.everything === true) return withEverything(outages(), off);

@@ -11,6 +11,7 @@ const profiles = [
   "replication",
   "flips",
   "network",
+  "rehearsals",
   "clocks",
   "outages",
   "everything",

@@ -44,7 +44,7 @@ import { findKeptNode, fitsInto, isLackOfRoom, lowestScore, withKeptDisk } from 
 import { ownRoomOf, type PendingInstance } from "../plan/pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { findReplicaShortage } from "./replica-growth.ts";
-import { Spread } from "./spread.ts";
+import { Spread, spreadKeyOf } from "./spread.ts";
 import { findSuccessor } from "../plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { listGrowingVolumes, withoutFormerDrivers, type Claimant } from "../../storage/claim/volume-claims.ts";
@@ -106,7 +106,7 @@ export class WorkloadAuction {
     this.#fixedPorts = fixedPortKeys(spec.template.ports);
     // For the spread, an instance counts where it is going to be: on its successor's node, or else on that of its newest active placement.
     const positions = instances.flatMap((instance) => findSuccessor(world, workload, instance) ?? instance.active[0] ?? []);
-    this.#spread = spread ?? new Spread(world, spec.spread?.by, positions);
+    this.#spread = spread ?? new Spread(world, spreadKeyOf(spec), positions);
     this.#compareBids = bidOrder(workload.id);
     this.#firstTurn = firstTurnOf(workload.id);
     this.#selection = selection;
@@ -307,8 +307,8 @@ export class WorkloadAuction {
     if (ownRoom === undefined) return undefined;
     const node = findCandidate(this.#batch.world, ownRoom.node);
     if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
-    // An update lets all nodes compete for an instance that shares its spread domain with a sibling.
-    if (pending.seeks === "successor" && this.#spread.countAt(node) > 0) return undefined;
+    // An update lets all nodes compete for an instance that shares its spread domain with a sibling. The default spread moves nothing.
+    if (pending.seeks === "successor" && this.#spec.spread !== undefined && this.#spread.countAt(node) > 0) return undefined;
     return node.name;
   }
 

@@ -1,6 +1,11 @@
 /** How many instances of a workload each node, rack or failure domain has. */
 import type { World } from "../../kernel/world.ts";
 import { findCandidate, type Candidate } from "../../workloads/placement/eligibility.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+
+/** A service prefers different nodes unless it says otherwise. The default is not stored in the spec, where it would count as an update. */
+export const spreadKeyOf = ({ type, spread }: WorkloadSpec): string | undefined =>
+  spread?.by ?? (type === "service" ? "node" : undefined);
 
 export class Spread {
   readonly #world: World;

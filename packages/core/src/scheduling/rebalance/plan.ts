@@ -10,7 +10,7 @@ import { Bidders, buildBid, type Bidder } from "../auction/bidders.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { volumeRoomOf, whyNotTarget } from "../mobility/migratable.ts";
 import { mayOverlap } from "../plan/overlap.ts";
-import { Spread } from "../auction/spread.ts";
+import { Spread, spreadKeyOf } from "../auction/spread.ts";
 import type { Move } from "./routes.ts";
 import { ownBid, type Answers, type Movable } from "./shortlist.ts";
 import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
@@ -26,6 +26,7 @@ export function* proposeMoves(
   instances: readonly Movable[],
   answers: Answers,
   gainMin: number,
+  declaredSpreadOnly = false,
 ): Generator<Move | null> {
   const simulation = new Simulation(world, answers);
   let left = instances.flatMap((instance) => {
@@ -37,7 +38,7 @@ export function* proposeMoves(
     const bids = left.map(({ source }) => ownBid(world, source) ?? Infinity);
     const next = left[bids.indexOf(Math.min(...bids))];
     left = left.filter((each) => each !== next);
-    if (next !== undefined) yield simulation.tryMove(next.instance, next.source, gainMin);
+    if (next !== undefined) yield simulation.tryMove(next.instance, next.source, gainMin, declaredSpreadOnly);
   }
 }
 
@@ -55,14 +56,15 @@ class Simulation {
     this.bidders = new Bidders(world, this.#ledger, answers);
   }
 
-  tryMove(instance: Movable, source: Bidder, gainMin: number): Move | null {
+  tryMove(instance: Movable, source: Bidder, gainMin: number, declaredSpreadOnly: boolean): Move | null {
     const { node, ports = [] } = instance.placement.row;
     const reservation = this.#loadOf(instance);
     const spread = this.#spreadOf(instance);
     // The instance must not count as its own sibling. It is counted again below, where it ends up.
     spread.add(node, -1);
     const move = this.#moveOf(instance, source, spread);
-    const isWorthIt = move !== null && (move.reason === "spread" || move.gain >= gainMin);
+    const spreadCounts = !declaredSpreadOnly || instance.workload.row.spec.spread !== undefined;
+    const isWorthIt = move !== null && ((spreadCounts && move.reason === "spread") || move.gain >= gainMin);
     spread.add(isWorthIt ? move.to : node);
     if (!isWorthIt) return null;
     this.#ledger.charge("node", node, reservation, -1);
@@ -135,7 +137,7 @@ class Simulation {
       this.#spreads.get(id) ??
       new Spread(
         this.#world,
-        row.spec.spread?.by,
+        spreadKeyOf(row.spec),
         this.#world.by(placements, "workload", id).filter((each) => isActive(each.row)),
       );
     this.#spreads.set(id, spread);

@@ -15,7 +15,7 @@ import { Bidders, type Bidder } from "../../scheduling/auction/bidders.ts";
 import { findCandidate, ineligibility } from "../../workloads/placement/eligibility.ts";
 import { charged, reservationIn, Ledger } from "../../workloads/capacity/ledger.ts";
 import { mayOverlap } from "../../scheduling/plan/overlap.ts";
-import { Spread } from "../../scheduling/auction/spread.ts";
+import { Spread, spreadKeyOf } from "../../scheduling/auction/spread.ts";
 import { needsSuccessor } from "../../scheduling/plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { volumeDemand } from "../../storage/claim/volume-claims.ts";
@@ -182,7 +182,7 @@ class Trial {
     this.#demand = demand;
     this.#nodes = nodes;
     this.backups = assessBackups(bidders, demand, source === undefined ? nodes : [...nodes, source]);
-    const { type, replicas, constraints, spread, template } = demand.spec;
+    const { type, replicas, constraints, template } = demand.spec;
     const running = world.by(placements, "workload", demand.workload).filter(({ row }) => isActive(row));
     this.#running = new Map(running.map((each) => [each.row.slot, each]));
     const matches = (name: string): boolean => {
@@ -190,7 +190,7 @@ class Trial {
       return node !== undefined && ineligibility(node, constraints) === null;
     };
     this.slots = type === "daemon" ? nodes.filter(matches) : Array.from({ length: replicas }, (_, slot) => String(slot));
-    this.#spread = new Spread(world, spread?.by, running);
+    this.#spread = new Spread(world, spreadKeyOf(demand.spec), running);
     this.#ports = fixedPortKeys(template.ports);
   }
 
@@ -217,12 +217,17 @@ class Trial {
     if (excess != null) return new Tallies([{ ...excess, nodes: 0 }]);
     const home = isBoundToNode(spec) ? own?.node : undefined;
     const only = spec.type === "daemon" ? slot : home;
-    let best: { readonly node: string; readonly score: number } | undefined;
+    let best: { readonly node: string; readonly score: number; readonly siblings: number } | undefined;
     const candidates = only === undefined ? this.#nodes : [only];
     for (const node of candidates) {
       const score = this.#score(node, asked, own?.node === node ? own : undefined);
-      if (typeof score !== "number") tallies.add(score);
-      else if (score > (best?.score ?? 0)) best = { node, score };
+      if (typeof score !== "number") {
+        tallies.add(score);
+        continue;
+      }
+      // As in an auction, the fewest siblings win first. An instance that can stay does so beside any.
+      const siblings = score === Infinity ? 0 : this.#countSiblings(node);
+      if (best === undefined || (best.siblings - siblings || score - best.score) > 0) best = { node, score, siblings };
     }
     if (best === undefined) return tallies;
     // A job holds its room only while it runs.
@@ -230,6 +235,11 @@ class Trial {
     this.#charge(best.node, asked, 1);
     for (const port of this.#ports) this.#ledger.takePort(best.node, port);
     return null;
+  }
+
+  #countSiblings(node: string): number {
+    const bidder = this.#bidders.admit(node, this.#demand.spec.constraints, []);
+    return "reason" in bidder ? 0 : this.#spread.countAt(bidder);
   }
 
   /** `own`: the instance runs on this node now. It holds its ports there, and stays if it asks for no more than it has. */

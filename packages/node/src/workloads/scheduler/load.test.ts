@@ -71,7 +71,7 @@ it("a node that stays idle with its instances wins again", async () => {
   const [before = 0] = countsOf(m, "a1");
   const box = m.box("a1");
   box.offer = { ...box.offer, load: { percent: 0, pressure: 0, settledCpuMillis: 500 * before } };
-  await m.run("second", { replicas: 3 }, halfCore);
+  for (const name of ["second", "third", "fourth"]) await m.run(name, {}, halfCore);
   expect(countsOf(m, "a1")).toEqual([before + 3]);
 });
 

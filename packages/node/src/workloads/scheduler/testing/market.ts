@@ -239,7 +239,11 @@ export class Market {
     const heard = question.names.filter((name) => msOf(name) <= question.withinMs);
     const tookMs = Math.min(question.withinMs, Math.max(2, ...question.names.map(msOf)));
     await new Promise<void>((resume) => this.clock.after(tookMs, resume));
-    return heard.map((name) => {
+    return this.bidsOf(heard, question);
+  }
+
+  bidsOf(names: readonly string[], question: Question): readonly Reply[] {
+    return names.map((name) => {
       const box = this.box(name);
       const answer = buildBidAnswer(
         question.body as Announcement,

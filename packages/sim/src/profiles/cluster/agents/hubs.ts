@@ -92,7 +92,7 @@ export class Hubs {
   }
 
   /** Puts a question, such as a call for bids, to the agents of this member's hub and of all other members' hubs. */
-  async #ask({ node }: StartParts, question: Question): Promise<readonly Reply[]> {
+  async #ask({ node }: Pick<StartParts, "node">, question: Question): Promise<readonly Reply[]> {
     const own = this.at(node.name);
     if (own === undefined) return [];
     const { voters, learners } = own.store.membership;

@@ -1,0 +1,77 @@
+/** What happens to data if the nodes never return. Each volume comes back from where `aether node recover` would take it. */
+import { catalogOf } from "../../storage/backup/state.ts";
+import { isAwaited } from "../../storage/drbd/order.ts";
+import { peersOf } from "../../storage/drbd/state.ts";
+import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
+import { planRecovery } from "../../storage/recovery/plan.ts";
+import { showVolume } from "../../storage/volume/show.ts";
+import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
+import { isReady } from "../../workloads/placement/instances.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { applicationOfSpec, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { Aftermath } from "./aftermath.ts";
+import { moreMembers } from "./instance-impact.ts";
+import { returns, waits, type Impact } from "./subjects.ts";
+
+export interface DataLoss {
+  readonly application: string;
+  /** Null: all of the volume's data. */
+  readonly since: number | null;
+  readonly cause: string;
+  readonly improvement: string;
+}
+
+/** The largest loss first. */
+export function listDataLosses(aftermath: Aftermath, now: number): readonly DataLoss[] {
+  return aftermath.nodes
+    .flatMap((node) => aftermath.before.by(volumes, "kept", node))
+    .filter(({ row }) => row.used)
+    .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
+    .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));
+}
+
+function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number): DataLoss | undefined {
+  const workload = before.get(workloads, workloadOfVolume(before, volume.id));
+  const peers = workload?.row.spec.template.peers === undefined ? [] : before.by(placements, "workload", workload.id);
+  if (peers.some((peer) => isReady(silent, peer))) return undefined;
+  const { name, source } = planRecovery(showVolume(before, volume, now), {
+    backups: catalogOf(before, volume.id).backups,
+    answeringNodes: viewersOf(volume.row).filter((node) => isResponding(silent, node)),
+    hasReadyPeers: false,
+  });
+  const application = (workload && applicationOfSpec(before, workload.row.spec)) ?? volume.row.keptFor ?? workload?.id ?? name;
+  switch (source.kind) {
+    case "copy":
+      return undefined;
+    case "replica": {
+      const improvement = `shorten replicate_every of ${name}, or give it synchronous copies`;
+      return {
+        application,
+        since: source.at,
+        cause: `volume ${name} comes back from its replica on ${source.node}`,
+        improvement,
+      };
+    }
+    case "backup": {
+      const improvement = `give ${name} a replica, with replicate_every and max_loss`;
+      return { application, since: source.at, cause: `volume ${name} comes back from its last backup`, improvement };
+    }
+    case "none": {
+      const improvement = `back ${name} up: docs/guides/storage/volume-backups.md`;
+      return { application, since: null, cause: `volume ${name} has no current copy elsewhere, and no backup`, improvement };
+    }
+  }
+}
+
+/** By workload. A DRBD primary holds all writes from the loss of a peer until the leader has marked that copy as outdated. */
+export function findFrozenWriters({ nodes, before, keepsQuorum, untilLostMs }: Aftermath): ReadonlyMap<string, Impact> {
+  const frozen = new Map<string, Impact>();
+  for (const { id, row } of nodes.flatMap((node) => before.by(volumes, "copied", node))) {
+    if (nodes.includes(row.node) || !peersOf(row).some((copy) => isAwaited(copy) && nodes.includes(copy.node))) continue;
+    const cause = `writes to ${volumeFullName(before, id)} pause until a leader gives up its lost copy`;
+    const impact = keepsQuorum ? returns(untilLostMs, cause, null) : waits(cause, moreMembers);
+    for (const user of usersOfVolume(before, id)) frozen.set(user.row.workload, impact);
+  }
+  return frozen;
+}

@@ -1,0 +1,145 @@
+/**
+ * Reads from an aftermath what has become of a subject's own instances. One ready instance is enough to serve, but a group with `[peers]`
+ * needs its majority, and a service with the role `primary` needs an instance that holds it.
+ */
+import { fences } from "../../fencing/fence/state.ts";
+import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
+import { auctions } from "../../workloads/auction/state.ts";
+import { stopsWhenCutOff } from "../../workloads/placement/cut-off.ts";
+import { isTiedByData } from "../../workloads/placement/decide.ts";
+import { isExclusive, isReady } from "../../workloads/placement/instances.ts";
+import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
+import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
+import { someOf } from "../alert/names.ts";
+import type { Aftermath } from "./aftermath.ts";
+import type { SchedulerPlay } from "./play-scheduler.ts";
+import { returns, serves, unknown, waits, type Impact, type Subject } from "./subjects.ts";
+
+/** For the auction, the order and the receipts. */
+const startMsMin = 5_000;
+/** An instance that began to run later than this after its placement was restarted in between. */
+const startMsMax = 300_000;
+/** The program elects its primary by itself. Patroni and Redis Sentinel wait 30 s by default. */
+const electionMs = 45_000;
+
+export const moreMembers = "have three or five members, and no majority of them in one place: aether cluster scale --help";
+const moreRoom = "add a node that can run it, or reserve less: aether cluster scale --help";
+
+export function listInstanceImpacts(subject: Subject, aftermath: Aftermath): readonly Impact[] {
+  const { name, ready, workload } = subject;
+  if (ready.length === 0) return [unknown(`${name} does not serve now`, `find the cause: aether why ${name}`)];
+  if (!aftermath.keepsQuorum) return assessWithoutQuorum(subject, aftermath);
+  return aftermath.displaced.has(workload.id) ? aftermath.plays.flatMap((play) => assessPlay(subject, aftermath, play)) : [];
+}
+
+/** How long its instances have taken to start, and one round of its checks. */
+export function estimateStartMs({ ready, workload }: Subject): number {
+  const { health, readiness } = workload.row.spec.template;
+  const measured = ready.map(({ row }) => row.since - row.placed.at).filter((ms) => ms <= startMsMax);
+  return startMsMin + Math.max(0, ...measured) + ((readiness ?? health)?.intervalMs ?? 0);
+}
+
+function isEnough({ workload }: Subject, instances: readonly Placement[]): boolean {
+  const { replicas, template } = workload.row.spec;
+  return new Set(instances.map(({ row }) => row.slot)).size > (template.peers === undefined ? 0 : replicas / 2);
+}
+
+function assessWithoutQuorum(subject: Subject, { silent }: Aftermath): readonly Impact[] {
+  const { name, ready } = subject;
+  const alive = ready.filter((placement) => isReady(silent, placement));
+  const left = alive.filter(({ row }) => !stopsWhenCutOff(row));
+  if (isEnough(subject, left)) return assessSurvivors(subject, left, 0);
+  const cause = isEnough(subject, alive) ? `${name} is a singleton, and stops` : `nothing starts ${name} elsewhere`;
+  return [waits(`${cause} without a quorum`, moreMembers)];
+}
+
+function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay): readonly Impact[] {
+  const { name, workload } = subject;
+  const { world } = play.stage;
+  const after = world.by(placements, "workload", workload.id);
+  const left = after.filter((placement) => isReady(world, placement));
+  const added = after.filter(({ id, row }) => isActive(row) && aftermath.before.get(placements, id) === undefined);
+  if (isEnough(subject, left)) return assessSurvivors(subject, left, play.isComplete ? added.length : Infinity);
+  if (!aftermath.plays.every(({ isComplete }) => isComplete))
+    return [unknown(`the rehearsal reached its limit before it had placed ${name}`, "rehearse fewer nodes at once")];
+  if (!isEnough(subject, [...left, ...added])) return [explainWait(subject, aftermath, play)];
+  if (aftermath.contestedPools.has(workload.row.spec.constraints.pool))
+    return [waits(`the other nodes have no room for all instances, and ${name} may be the one that is left over`, moreRoom)];
+
+  const needsProof = subject.ready.some(({ row }) => row.exclusive === true);
+  const delayMs = needsProof ? aftermath.untilFencedMs : aftermath.untilLostMs;
+  const cause = `${name} runs on ${formatNodes(subject.ready)}, and starts elsewhere${needsProof ? " after a fence" : ""}`;
+  return [returns(delayMs + estimateStartMs(subject), cause, adviseSpread(subject))];
+}
+
+function assessSurvivors({ name, ready, workload }: Subject, left: readonly Placement[], replaced: number): readonly Impact[] {
+  const { type, template } = workload.row.spec;
+  const hasPrimary = (instances: readonly Placement[]): boolean => instances.some(({ row }) => holdsPrimaryRole(row));
+  if (hasPrimary(ready) && !hasPrimary(left)) {
+    const cause = `${name} loses its primary, and its program must choose another`;
+    return [template.peers === undefined ? unknown(cause) : returns(electionMs, cause, null)];
+  }
+  const count = left.length + replaced;
+  return count >= ready.length || type === "daemon" ? [] : [serves(`${name} is left with ${count} of ${ready.length} instances`)];
+}
+
+function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { world }, plans }: SchedulerPlay): Impact {
+  const { name, ready, workload } = subject;
+  const { type, template } = workload.row.spec;
+  const lost = ready.filter(({ row }) => nodes.includes(row.node));
+  const where = formatNodes(lost);
+  const { vacancies = [], obstacles = [] } = plans.get(workload.id) ?? {};
+  if (vacancies.length > 0) {
+    const reasons = world.get(auctions, workload.id)?.row.reasons ?? [];
+    const detail = reasons.map(tallyText).join("; ") || "none is left";
+    if (reasons.some(isUnheard)) return unknown(`not all nodes have said whether they could run ${name} (${detail})`);
+    return waits(`no other node can run ${name} (${detail})`, moreRoom);
+  }
+  if (template.peers !== undefined)
+    return waits(
+      `${name} loses the majority of its peers`,
+      "run three or five peers that fail apart: aether volume migrate --help",
+    );
+  if (type === "daemon" || template.stay === true) return waits(`${name} stays on ${where}`, `run ${name} on a further node`);
+  if (lost.some(({ row }) => isTiedByData(silent, row)))
+    return waits(
+      `${name} needs its data on ${where}`,
+      `give the volumes of ${name} a replica, with replicate_every and max_loss`,
+    );
+  const unproven = lost.find(({ id }) => world.get(placements, id)?.row.ended === null);
+  if (unproven !== undefined) return explainFence(world, name, unproven.row.node);
+  if (template.volumes.some(({ replication }) => replication !== undefined))
+    return waits(`no replica of ${name} takes over by itself`, "set a max_loss that covers replicate_every and two more minutes");
+  return waits(`${name} cannot start: ${obstacles[0]?.detail ?? "its instances are not replaced"}`);
+}
+
+function explainFence(world: World, name: string, node: string): Impact {
+  const { hold, failures = [], proof } = world.get(fences, node)?.row ?? {};
+  const cause = `nothing proves that ${name} has stopped on ${node}`;
+  if (hold != null)
+    return waits(
+      `${cause}, whose fence is held: ${hold.evidence}`,
+      `lift the guard "${hold.hold}": docs/guides/fencing/fencing.md#guards`,
+    );
+  if (effectiveFenceLevels(world, node).length === 0)
+    return waits(`${cause}, which has no fence level`, `give ${node} a fence level: aether fence levels --help`);
+  const detail = proof == null ? failures.at(-1)?.evidence : "it runs on without a lease";
+  return waits(
+    `${cause}: ${detail ?? "no level gives a proof"}`,
+    `give ${node} a verified fence device: docs/guides/fencing/fencing.md#4-verify-the-device`,
+  );
+}
+
+/** Null for a service that more instances would not help. */
+function adviseSpread({ name, ready, workload }: Subject): string | null {
+  const { spec } = workload.row;
+  if (isExclusive(spec)) return null;
+  if (spec.replicas === 1) return `run two instances of ${name}`;
+  if (new Set(ready.map(({ row }) => row.node)).size > 1) return `give ${name} a spread by the label that these nodes share`;
+  return "spread its instances: aether workload rebalance";
+}
+
+const formatNodes = (instances: readonly Placement[]): string =>
+  someOf([...new Set(instances.map(({ row }) => row.node))].toSorted(), 3);

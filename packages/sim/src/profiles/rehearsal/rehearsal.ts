@@ -1,0 +1,138 @@
+/**
+ * Starts random workloads, rehearses the loss of random nodes, and cuts their power. It then watches the programs on the hosts, and not the
+ * rows. The rule: no prediction is better than what happens.
+ */
+import { LockFencing, SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
+import { rehearse } from "@aether/core/internal/monitoring/rehearsal/rehearse";
+import type { Loss } from "@aether/core/internal/monitoring/rehearsal/routes";
+import { SetPool } from "@aether/core/internal/workloads/pool/commands";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { SetTenant } from "@aether/core/internal/workloads/tenant/commands";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { askForBids } from "@aether/node/internal/workloads/scheduler/ask-for-bids";
+import { hold } from "../../checks/violation.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { insist } from "../../cluster/newcomers.ts";
+import type { Stream } from "../../world/stream.ts";
+import { bmcOf } from "../fencing/fence-devices.ts";
+import type { Machine } from "../workloads/machine.ts";
+import { drawSpec, tenant, workloadNames } from "../workloads/specs.ts";
+import type { Workloads } from "../workloads/workloads.ts";
+
+const rule = "no prediction is better than what happens";
+const timesMs = { join: 8_000, start: 12_000, poll: 500, watchMin: 60_000 };
+const byWatchdog = { type: "lease", by: "watchdog" } as const;
+
+export class RehearsedLoss {
+  readonly #workloads: Workloads;
+  readonly #cluster: Cluster;
+  readonly #draw: Stream;
+  readonly #pass: (ms: number) => Promise<unknown>;
+  readonly #services: string[] = [];
+
+  constructor(workloads: Workloads, pass: (ms: number) => Promise<unknown>) {
+    this.#workloads = workloads;
+    this.#cluster = workloads.scene.cluster;
+    this.#draw = this.#cluster.stream("rehearsal");
+    this.#pass = pass;
+  }
+
+  async run(): Promise<void> {
+    await this.#pass(timesMs.join);
+    this.#declareFences();
+    await this.#pass(timesMs.poll);
+    this.#declareWorkloads();
+    await this.#pass(timesMs.start + this.#draw.between(0, 5_000));
+    const count = this.#draw.pick([1, 1, 1, 2, 2, 4]);
+    const victims = [...new Set(Array.from({ length: count }, () => this.#draw.pick(this.#workloads.machines)))];
+    const loss = await this.#predict(victims.map(({ simHost }) => simHost.name));
+    for (const victim of victims) this.#kill(victim);
+    this.#compareData(loss, victims);
+    await this.#compareService(loss);
+  }
+
+  #declareFences(): void {
+    for (const { simHost } of this.#workloads.machines) {
+      const bmc = bmcOf(simHost);
+      const levels = this.#draw.pick([[bmc], [bmc], [bmc, byWatchdog], [byWatchdog, bmc], [byWatchdog], []]);
+      this.#cluster.order(SetFenceLevels.of(simHost.name, { levels }));
+      if (this.#draw.chance(0.1)) this.#cluster.order(LockFencing.of(simHost.name, { because: "simulated" }));
+    }
+    const { fences, workloads } = this.#cluster.plan;
+    const whenCutOff = this.#draw.pick(["auto", "stop", "run"] as const);
+    const pool = { ...defaultPool, ...fences?.pool, preemption: workloads?.preemption === true, whenCutOff };
+    insist(this.#cluster, SetPool.of("default", { pool }));
+    insist(this.#cluster, SetTenant.of(tenant, { tenant: { quota: { instances: 2 + this.#draw.below(5) }, vlan: null } }));
+  }
+
+  #declareWorkloads(): void {
+    const share = this.#draw.between(0.3, 0.9);
+    for (const name of workloadNames) {
+      const spec = drawSpec(name, this.#draw);
+      if (spec.type === "job" || !this.#draw.chance(share)) continue;
+      this.#services.push(name);
+      insist(this.#cluster, DeclareWorkload.of(name, { spec }));
+    }
+  }
+
+  async #predict(nodes: readonly string[]): Promise<Loss> {
+    const cluster = this.#cluster;
+    const leader = cluster.leader();
+    if (leader === undefined) throw new Error("a cluster without faults has no leader");
+    let answer: Awaited<ReturnType<typeof rehearse>> | undefined;
+    rehearse(
+      {
+        registry: cluster.rules,
+        world: leader.store.world,
+        now: Math.max(...this.#workloads.scene.agentRows.map(({ at }) => at)),
+        askForBids: (names, needs) => askForBids({ ask: (question) => cluster.askAgents(leader, question) }, names, needs),
+        nextTurn: () => Promise.resolve(),
+      },
+      nodes,
+    ).then(
+      (result) => (answer = result),
+      (error: unknown) => cluster.failed(error),
+    );
+    await this.#pass(3 * timesMs.poll);
+    const loss = answer === undefined || "rejected" in answer ? undefined : answer.losses[0];
+    if (loss === undefined) throw new Error(`the rehearsal has given no loss: ${JSON.stringify(answer)}`);
+    cluster.world.record("rehearsal", JSON.stringify(loss));
+    return loss;
+  }
+
+  #kill({ simHost }: Machine): void {
+    simHost.retire("dies");
+    simHost.powerOff();
+    const member = this.#cluster.nodes.find(({ name }) => name === simHost.name);
+    if (member === undefined) return;
+    member.crash("dies");
+    member.isOn = false;
+  }
+
+  #compareData({ outcomes }: Loss, victims: readonly Machine[]): void {
+    for (const volume of victims.flatMap(({ volumes }) => [...volumes])) {
+      const verdict = outcomes.find(({ application }) => volume.startsWith(`${application}.`))?.verdict;
+      hold(verdict === "loses-data", rule, () => `${volume} is lost, and the verdict was ${verdict}`);
+      this.#workloads.scene.count("rehearsed.lostVolumes");
+    }
+  }
+
+  async #compareService({ outcomes, keepsQuorum }: Loss): Promise<void> {
+    const { machines, scene } = this.#workloads;
+    const runs = (name: string) => machines.some(({ programs }) => programs.running.some(({ workload }) => workload === name));
+    const predicted = this.#services.map((name) => {
+      const { availability = "serves", afterMs } = outcomes.find(({ application }) => application === name) ?? {};
+      return { name, availability, afterMs: afterMs ?? 0 };
+    });
+    const promised = predicted.filter(({ availability }) => availability === "serves" || availability === "returns");
+    const watchMs = Math.max(timesMs.watchMin, ...promised.map(({ afterMs }) => afterMs));
+    for (let sinceMs = 0; sinceMs <= watchMs; sinceMs += timesMs.poll) {
+      for (const { name, availability, afterMs } of promised)
+        hold(sinceMs < afterMs || runs(name), rule, () => `${name} is down after ${sinceMs} ms: ${availability}, ${afterMs} ms`);
+      await this.#pass(timesMs.poll);
+    }
+    hold(keepsQuorum === (this.#cluster.leader() !== undefined), rule, () => `keepsQuorum was ${keepsQuorum}`);
+    if (!keepsQuorum) scene.count("rehearsed.lostQuorums");
+    for (const { name, availability } of predicted) scene.count(`rehearsed.${availability}.${runs(name) ? "up" : "down"}`);
+  }
+}
