@@ -585,6 +585,9 @@ export const clientRoutes = {
     explain: "GET /v1/why",
     changes: "GET /v1/changes",
   },
+  rehearsal: {
+    get: "GET /v1/rehearsal",
+  },
   metricsTargets: {
     list: "GET /v1/metrics-targets",
   },
@@ -734,6 +737,7 @@ export interface DeclaredGroups {
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   why: typeof import("../monitoring/why/routes.ts").whyRoutes;
+  rehearsal: typeof import("../monitoring/rehearsal/routes.ts").rehearsalRoutes;
   metricsTargets: typeof import("../monitoring/metrics-targets/routes.ts").metricsTargetRoutes;
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
