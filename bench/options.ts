@@ -147,5 +147,6 @@ export const separate: Readonly<Record<string, string>> = {
   microvm: "./microvm.ts",
   git: "./git.ts",
   plans: "./plans.ts",
+  rehearsal: "./rehearsal.ts",
   replication: "./replication.ts",
 };

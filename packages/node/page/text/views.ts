@@ -50,6 +50,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
       nouns: ["operation", "operation-target", "reboot", "volume-migration"],
     },
   ],
+  ["rehearsal", { title: "Rehearsal", group: "Fleet", needs: apiPaths.rehearsal.get }],
   ["tokens", { title: "Join tokens", group: "Fleet", needs: apiPaths.agentTokens.list }],
   ["sites", { title: "Sites", group: "Fleet", needs: apiPaths.sites.list, nouns: ["site", "site-report"] }],
 

@@ -23,7 +23,8 @@ export function startControllers(parts: StartParts, running: Running): void {
   const { world } = cluster;
   const { store, driver, endpoint } = running;
   const isPaced =
-    cluster.plan.short === true || ["rollouts", "migrations", "replication", "flips", "network", "rehearsals"].includes(cluster.plan.profile);
+    cluster.plan.short === true ||
+    ["rollouts", "migrations", "replication", "flips", "network", "rehearsals"].includes(cluster.plan.profile);
   const line = (text: string): void => {
     const told = /^\S+ \w+ ((?:membership |fleet|backup).*)/.exec(text)?.[1];
     if (told !== undefined) world.record(node.name, told);

@@ -7,7 +7,9 @@ import { quietMembers } from "./outages.ts";
 export function withRehearsal<P extends { readonly seed: number; readonly agents?: AgentsPlan }>(plan: P) {
   const draw = makeStream(plan.seed, "plan/rehearsals");
   const members = draw.pick([1, 1, 3]);
-  const hosts = { boxes: 2 + draw.below(3), onMembers: members, calm: false, drainsPerS: 0 };
+  // Only hosts with an agent die, and the loss of a single member would always end the same way.
+  const onMembers = members === 1 ? 0 : members;
+  const hosts = { boxes: 5 - onMembers + draw.below(2), onMembers, calm: false, drainsPerS: 0 };
   return {
     ...plan,
     ...quietMembers,

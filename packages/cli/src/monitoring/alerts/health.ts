@@ -17,6 +17,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { type Shell, type Paint } from "../../base/terminal/shell.ts";
 import { paintSeverity, remediesOf } from "./alerts.ts";
+import { withWorstCase } from "../rehearsal/worst-case.ts";
 import { viewWithMachines, type MachinesView, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
 import { groupByOrigin } from "@aether/core/internal/monitoring/finding/order";
 
@@ -57,7 +58,7 @@ async function fetchHealth(
     const { view, advice } = await viewWithMachines(await viewCluster(connection, shell.home), connection, shell);
     const memberVerdict = await askVerdict(connection, view);
     if (memberVerdict === null || performance.now() > until || agrees(memberVerdict, view))
-      return { view, advice, memberVerdict };
+      return { view, advice, memberVerdict: memberVerdict && (await withWorstCase(connection, memberVerdict)) };
   }
 }
 

@@ -1,4 +1,5 @@
 /** The note of `aether health` about the node whose loss would do most harm. */
+import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import { formatVerdict, worstOutcomeFirst } from "@aether/core/internal/monitoring/rehearsal/verdicts";
 import { clientOf } from "../../base/context/api.ts";
@@ -7,17 +8,21 @@ import { Failure } from "../../base/terminal/failure.ts";
 
 const waitMs = 3_000;
 
-/** A member that is older or slow gives no note: the verdict on health must not depend on this. */
-export async function fetchWorstCase(member: Connection["api"]): Promise<readonly string[]> {
+export async function withWorstCase({ api }: Connection, verdict: Verdict): Promise<Verdict> {
+  const { status, quorum } = verdict;
+  // During a real outage the answer must come quickly, and say only what is.
+  if (status === "critical" || status === "down" || quorum.answering < quorum.voters) return verdict;
   try {
-    return describeWorstCase(await clientOf(member).rehearsal.get({ query: {}, timeoutMs: waitMs }));
+    const notes = describeWorstCase(await clientOf(api).rehearsal.get({ query: {}, timeoutMs: waitMs }));
+    return notes.length === 0 ? verdict : { ...verdict, notes: [...(verdict.notes ?? []), ...notes] };
   } catch (error) {
-    if (error instanceof Failure) return [];
+    // A member that is older or slow gives no note.
+    if (error instanceof Failure) return verdict;
     throw error;
   }
 }
 
-export function describeWorstCase({ losses, at }: Rehearsal): readonly string[] {
+function describeWorstCase({ losses, at }: Rehearsal): readonly string[] {
   const [worst] = losses
     .flatMap(({ nodes, outcomes }) => outcomes.map((outcome) => ({ ...outcome, node: nodes.join(" ") })))
     .filter(({ verdict }) => verdict !== "serves" && verdict !== "unknown")

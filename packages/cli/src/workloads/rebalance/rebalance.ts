@@ -1,5 +1,6 @@
 import type { Move, RebalancePlan } from "@aether/core/internal/scheduling/rebalance/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -58,7 +59,9 @@ export const run: Run = (call, shell) =>
 
 async function readPlan(api: Api, call: Invocation): Promise<RebalancePlan> {
   const pool = call.text("pool");
-  const query = { pool, gainMin: call.integer("min-gain"), movesMax: call.integer("max-moves") };
+  const spread = call.switched("spread") ? ("all" as const) : undefined;
+  if (spread !== undefined) await requireFeature(api, "rehearsals", "--spread");
+  const query = { pool, spread, gainMin: call.integer("min-gain"), movesMax: call.integer("max-moves") };
   for (const [flag, most] of [
     ["min-gain", 1_000],
     ["max-moves", 100],

@@ -1,8 +1,9 @@
 /**
  * Plays the death of some nodes on a draft of the world: silence, fences, and then the scheduler. Without a quorum only the silence happens.
  *
- * Which instance is auctioned first depends on the second in which each node is fenced or lost. So the scheduler plays twice, with the largest
- * instances first and with the smallest first. If the two plays leave different instances waiting, no room in that pool is certain.
+ * Which instance is auctioned first depends on the second in which each node is fenced or lost. So where room is short the scheduler plays
+ * twice, with the largest instances first and with the smallest first. If the two plays leave different instances waiting,
+ * no room in that pool is certain.
  */
 import { votersNeeded } from "../../cluster/disruption/quorum-can-spare.ts";
 import { mayVote } from "../../cluster/member/quorum.ts";
@@ -44,8 +45,9 @@ export function playLoss(registry: Registry, before: World, nodes: readonly stri
   ageReplicas(stage, nodes);
   const delays = playFences(stage, nodes);
   const contenders = listContenders(before, displaced);
-  const orders = contenders.length > 1 ? [contenders, contenders.toReversed()] : [contenders];
-  const plays = orders.map((order) => new SchedulerPlay(stage.branch(), nodes, bids, order).run());
+  const playIn = (order: readonly string[]) => new SchedulerPlay(stage.branch(), nodes, bids, order).run();
+  const first = playIn(contenders);
+  const plays = first.isComplete && !first.hasRoomInAnyOrder ? [first, playIn(contenders.toReversed())] : [first];
   for (const id of plays.flatMap(({ plans }) => [...plans.keys()])) displaced.add(id);
   for (const id of displaced) {
     const waitingCounts = new Set(plays.map(({ plans }) => plans.get(id)?.vacancies.length ?? 0));

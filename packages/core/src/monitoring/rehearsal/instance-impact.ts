@@ -138,7 +138,7 @@ function adviseSpread({ name, ready, workload }: Subject): string | null {
   if (isExclusive(spec)) return null;
   if (spec.replicas === 1) return `run two instances of ${name}`;
   if (new Set(ready.map(({ row }) => row.node)).size > 1) return `give ${name} a spread by the label that these nodes share`;
-  return "spread its instances: aether workload rebalance";
+  return "spread its instances: aether workload rebalance --spread";
 }
 
 const formatNodes = (instances: readonly Placement[]): string =>

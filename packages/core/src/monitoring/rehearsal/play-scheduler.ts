@@ -11,6 +11,7 @@ import { VolumePromoted, VolumePromotionOrdered } from "../../storage/volume/eve
 import { reviewReplica } from "../../storage/volume/replicas.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { DecideAuctions, type Outcome } from "../../workloads/auction/commands.ts";
+import { AuctionWon } from "../../workloads/auction/events.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { PlacementAbandoned, PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -42,6 +43,8 @@ export class SchedulerPlay {
   readonly #bids: Bids;
   /** The workloads that may still change, in the order of their auctions. */
   readonly #open: Set<string>;
+  /** For each auction that was won, how many nodes had room. */
+  readonly #bidCounts: number[] = [];
 
   constructor(stage: Stage, lostNodes: readonly string[], bids: Bids, displaced: readonly string[]) {
     this.stage = stage;
@@ -56,6 +59,12 @@ export class SchedulerPlay {
       this.isComplete = !hasChanged && this.effort <= effortMax;
     }
     return this;
+  }
+
+  /** True if each instance had a node for every instance that was placed. One of them is then left for it in any order. */
+  get hasRoomInAnyOrder(): boolean {
+    const isAllPlaced = [...this.plans.values()].every(({ vacancies }) => vacancies.length === 0);
+    return isAllPlaced && this.#bidCounts.every((count) => count >= this.#bidCounts.length);
   }
 
   /** Each step returns whether it has changed something. */
@@ -119,6 +128,8 @@ export class SchedulerPlay {
       }),
     );
     this.#obeyStops(events);
+    for (const event of events)
+      if (event.type === AuctionWon.type) this.#bidCounts.push(countBids(event as typeof AuctionWon.Type));
     return events.some(({ type }) => !type.startsWith("Auction")) || (answer as Outcome).served < seekers.length;
   }
 
@@ -133,3 +144,6 @@ export class SchedulerPlay {
     }
   }
 }
+
+const countBids = ({ bids, others }: typeof AuctionWon.Type): number =>
+  bids.length + (others.find(({ reason }) => reason === "outbid")?.nodes ?? 0);

@@ -26,9 +26,9 @@ export function* proposeMoves(
   instances: readonly Movable[],
   answers: Answers,
   gainMin: number,
-  declaredSpreadOnly = false,
+  spreadsAll = false,
 ): Generator<Move | null> {
-  const simulation = new Simulation(world, answers);
+  const simulation = new Simulation(world, answers, spreadsAll);
   let left = instances.flatMap((instance) => {
     const source = simulation.bidders.admit(instance.placement.row.node, instance.workload.row.spec.constraints, []);
     return "reason" in source ? [] : { instance, source };
@@ -38,7 +38,7 @@ export function* proposeMoves(
     const bids = left.map(({ source }) => ownBid(world, source) ?? Infinity);
     const next = left[bids.indexOf(Math.min(...bids))];
     left = left.filter((each) => each !== next);
-    if (next !== undefined) yield simulation.tryMove(next.instance, next.source, gainMin, declaredSpreadOnly);
+    if (next !== undefined) yield simulation.tryMove(next.instance, next.source, gainMin);
   }
 }
 
@@ -48,23 +48,24 @@ class Simulation {
   readonly #ledger: Ledger;
   readonly #nodes: readonly string[];
   readonly #spreads = new Map<string, Spread>();
+  readonly #spreadsAll: boolean;
 
-  constructor(world: World, answers: Answers) {
+  constructor(world: World, answers: Answers, spreadsAll: boolean) {
+    this.#spreadsAll = spreadsAll;
     this.#world = world;
     this.#ledger = new Ledger(world);
     this.#nodes = Object.keys(answers);
     this.bidders = new Bidders(world, this.#ledger, answers);
   }
 
-  tryMove(instance: Movable, source: Bidder, gainMin: number, declaredSpreadOnly: boolean): Move | null {
+  tryMove(instance: Movable, source: Bidder, gainMin: number): Move | null {
     const { node, ports = [] } = instance.placement.row;
     const reservation = this.#loadOf(instance);
     const spread = this.#spreadOf(instance);
     // The instance must not count as its own sibling. It is counted again below, where it ends up.
     spread.add(node, -1);
     const move = this.#moveOf(instance, source, spread);
-    const spreadCounts = !declaredSpreadOnly || instance.workload.row.spec.spread !== undefined;
-    const isWorthIt = move !== null && ((spreadCounts && move.reason === "spread") || move.gain >= gainMin);
+    const isWorthIt = move !== null && (move.reason === "spread" || move.gain >= gainMin);
     spread.add(isWorthIt ? move.to : node);
     if (!isWorthIt) return null;
     this.#ledger.charge("node", node, reservation, -1);
@@ -83,6 +84,8 @@ class Simulation {
     if (bid === null || winner === undefined) return null;
     const [to, score, siblings] = winner;
     if (siblings > spread.countAt(source)) return null;
+    // The default spread is a reason only on request. Otherwise a pool that rebalances itself would move instances after an upgrade.
+    const spreadCounts = this.#spreadsAll || instance.workload.row.spec.spread !== undefined;
     return {
       placement: id,
       workload,
@@ -91,7 +94,7 @@ class Simulation {
       to,
       bid,
       gain: score - bid,
-      reason: siblings < spread.countAt(source) ? "spread" : "room",
+      reason: spreadCounts && siblings < spread.countAt(source) ? "spread" : "room",
       interrupts: !instance.isLive && !mayOverlap(this.#world, instance.placement),
       ...(instance.isLive && { live: true }),
     };

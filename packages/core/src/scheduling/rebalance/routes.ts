@@ -47,6 +47,8 @@ export const rebalanceRoutes = routeGroup("rebalance", "Evens out the load of th
       pool: Schema.optionalKey(Text),
       gainMin: Schema.optionalKey(wholeNumber(1, 1_000)),
       movesMax: Schema.optionalKey(wholeNumber(1, 100)),
+      /** Whose spread is worth a move without a gain. Default: `declared`, that of workloads with the key `spread`. */
+      spread: Schema.optionalKey(Schema.Literals(["declared", "all"])),
     },
     success: RebalancePlan,
   }),

@@ -39,8 +39,8 @@ describe("the instances of a service without spread", () => {
     expect(market.world.index).toBe(index);
     const movesOf = async (options: object) =>
       (await planRebalance(market.world, async (asked) => market.bidsOf(asked.names, asked), market.clock.now(), options)).moves;
-    expect(await movesOf({})).toMatchObject([{ to: "a2", reason: "spread" }]);
-    expect(await movesOf({ declaredSpreadOnly: true })).toEqual([]);
+    expect(await movesOf({ spread: "all" })).toMatchObject([{ to: "a2", reason: "spread" }]);
+    expect(await movesOf({})).toEqual([]);
   });
 });
 
@@ -49,7 +49,12 @@ describe("a rehearsal", () => {
     const market = new Market("a1");
     for (const node of ["a2", "a3"]) market.join(node, {}, { labels: { rack: "r1" } });
     const { losses } = await rehearseOn(market, []);
-    expect(losses.map(({ nodes, keepsQuorum }) => `${nodes} ${keepsQuorum}`)).toEqual(["n1 false", "a1 true", "a2 true", "a3 true"]);
+    expect(losses.map(({ nodes, keepsQuorum }) => `${nodes.join()} ${keepsQuorum}`)).toEqual([
+      "n1 false",
+      "a1 true",
+      "a2 true",
+      "a3 true",
+    ]);
     expect((await rehearseOn(market, ["rack=r1", "a2"])).losses).toMatchObject([{ nodes: ["a2", "a3"] }]);
     await expect(rehearseOn(market, ["a1", "a9"])).rejects.toThrow("there is no node a9");
     await expect(rehearseOn(market, ["rack=r2"])).rejects.toThrow("no node has the label rack=r2");
@@ -112,7 +117,11 @@ describe("a rehearsal", () => {
     [70_000, "waits"],
   ])("with a max_loss of %d ms, the user of a replicated volume %s", async (maxLossMs, availability) => {
     const rack = new Rack("a1");
-    await rack.run("db", {}, { singleton: true, volumes: [{ ...data, replication: { everyMs: 60_000, maxLossMs } }] });
+    await rack.run(
+      "db",
+      {},
+      { singleton: true, volumes: [{ ...data, replication: { everyMs: 60_000, maxPauseMs: 1_000, maxLossMs } }] },
+    );
     rack.join("a2");
     rack.wire("a1");
     await rack.pass(130_000);
@@ -125,7 +134,7 @@ describe("a rehearsal", () => {
     const market = new Market("a1", "a2", "a3");
     market.apply([FeatureLevelRaised.of("home", { from: 1, level: 8 })]);
     market.box("a1").reports = { roles: ["primary"] };
-    await market.run("db", { replicas: 3 }, { peers: {}, volumes: [data] });
+    await market.run("db", { replicas: 3 }, { peers: { start: "together", hookTimeoutMs: 30_000 }, volumes: [data] });
     expect(await without(market, "a2")).toMatchObject({ db: saying("serves", "2 of 3") });
     expect(await without(market, "a1")).toMatchObject({ db: saying("returns", "primary") });
     expect(await without(market, "a2", "a3")).toMatchObject({ db: saying("waits", "majority") });
@@ -133,7 +142,8 @@ describe("a rehearsal", () => {
 
   it("counts the entrances of an application with routes", async () => {
     const site = await servingSite();
-    const serve = (node: string) => site.receipt(node, "ReportEntrance", node, { phase: "serving", proxy: "builtin", host: "192.0.2.7", message: "" });
+    const serve = (node: string) =>
+      site.receipt(node, "ReportEntrance", node, { phase: "serving", proxy: "builtin", host: "192.0.2.7", message: "" });
     serve("edge");
     expect(await without(site, "edge")).toMatchObject({ shop: saying("waits", "no entrance is left") });
     site.reportAgent("a1", { level: 4 });

@@ -16,8 +16,7 @@ export interface RebalanceOptions {
   readonly movesMax?: number;
   /** Only machines that migrate live are examined. */
   readonly liveOnly?: boolean;
-  /** The default spread is no reason for a move. Otherwise a pool that rebalances itself would move instances after an upgrade. */
-  readonly declaredSpreadOnly?: boolean;
+  readonly spread?: "declared" | "all";
 }
 
 const nodesMax = 5_000;
@@ -27,7 +26,7 @@ export async function planRebalance(
   world: World,
   askAgents: (question: Question) => Promise<readonly Reply[]>,
   now: number,
-  { pool, gainMin = 50, movesMax = 20, liveOnly = false, declaredSpreadOnly = false }: RebalanceOptions,
+  { pool, gainMin = 50, movesMax = 20, liveOnly = false, spread }: RebalanceOptions,
 ): Promise<RebalancePlan> {
   const available = world.by(agents, "standing", "active").flatMap(({ id }) => {
     const node = findCandidate(world, id);
@@ -48,7 +47,7 @@ export async function planRebalance(
   const { instances, complete } = shortlist(world, await ask([]), now, liveOnly);
   const answers = await ask([...new Set(instances.flatMap(({ needs }) => needs))]);
   const plan = { moves: new Array<Move>(), asked: names.length, answered: Object.keys(answers).length };
-  for (const move of proposeMoves(world, instances, answers, gainMin, declaredSpreadOnly)) {
+  for (const move of proposeMoves(world, instances, answers, gainMin, spread === "all")) {
     if (move !== null && plan.moves.length === movesMax) return { ...plan, complete: false };
     if (move !== null) plan.moves.push(move);
     await nextTurn();

@@ -27,7 +27,7 @@ export const rebalanceController = ({ askAgents }: AuctionPorts): NodeController
           lastAt.set(pool, isDue ? now : since);
           wakeIn(isDue ? everyMs : since + everyMs - now);
           if (!isDue || isMaintained(world)) continue;
-          const { moves } = await planRebalance(world, askAgents, now, { pool, gainMin, movesMax, liveOnly: true, declaredSpreadOnly: true });
+          const { moves } = await planRebalance(world, askAgents, now, { pool, gainMin, movesMax, liveOnly: true });
           for (const move of moves) {
             const placement = world.get(placements, move.placement);
             if (placement !== undefined) await submit(requestMigration(placement, "rebalance", move.to));

@@ -68,7 +68,7 @@ export class RehearsedLoss {
   #declareWorkloads(): void {
     const share = this.#draw.between(0.3, 0.9);
     for (const name of workloadNames) {
-      const spec = drawSpec(name, this.#draw);
+      const spec = { ...drawSpec(name, this.#draw), ...(this.#draw.chance(0.5) && { replicas: 1 }) };
       if (spec.type === "job" || !this.#draw.chance(share)) continue;
       this.#services.push(name);
       insist(this.#cluster, DeclareWorkload.of(name, { spec }));

@@ -334,7 +334,7 @@ export const placingKeys = {
     ...key(
       is.value(LabelKey, "node, or the key of a node label"),
       '"rack"',
-      '`"node"` for a service',
+      "by node, for a service",
       "Instances go to the node, or the label's value, that has fewest of them.",
     ),
     stored: field("spread.by", LabelKey),
