@@ -123,6 +123,8 @@ export interface LogView {
   term(i: Index): Term | "compacted" | "beyond";
   /** Entries [lo, hi), stopping after `maxBytes` but always at least one. */
   read(lo: Index, hi: Index, maxBytes: number): readonly Entry[] | "compacted";
+  /** The index from which the log takes at most so many bytes. Consensus does not ask; whoever compacts may. */
+  firstWithin?(bytes: number): Index;
 }
 
 export type Msg =

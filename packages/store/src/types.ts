@@ -131,6 +131,14 @@ export interface FrozenState extends LogPosition {
   close(): Promise<void>;
 }
 
+/** What decides how long the log is, beside a number of entries. */
+export interface LogRetention {
+  /** The oldest entry that is too young to be compacted. */
+  oldestWanted(store: EventStore): Promise<Index>;
+  /** This limit wins over the entries' age and number. Asked after every batch. */
+  bytesMax(store: EventStore): number | undefined;
+}
+
 export interface EventStoreOptions {
   /** Folder of the state database (rows, history, chain). */
   readonly dir: string;
@@ -143,6 +151,7 @@ export interface EventStoreOptions {
   readonly flushRows: number;
   /** Keep at least this many entries behind the newest snapshot; older ones are compacted. */
   readonly keepEntries: number;
+  readonly retention?: LogRetention | undefined;
   readonly snapshotEveryEntries: number;
   /** Commands in flight at most; more are refused as `overloaded`. */
   readonly maxInFlight: number;

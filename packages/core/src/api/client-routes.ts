@@ -581,6 +581,10 @@ export const clientRoutes = {
     traffic: "GET /v1/app-services/{name}/series",
     samples: "STREAM /v1/peer/samples",
   },
+  diskContents: {
+    ofNode: "GET /v1/nodes/{name}/disk",
+    ofMember: "GET /v1/peer/disk",
+  },
   why: {
     explain: "GET /v1/why",
     changes: "GET /v1/changes",
@@ -736,6 +740,7 @@ export interface DeclaredGroups {
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
+  diskContents: typeof import("../monitoring/disk-contents/routes.ts").diskContentsRoutes;
   why: typeof import("../monitoring/why/routes.ts").whyRoutes;
   rehearsal: typeof import("../monitoring/rehearsal/routes.ts").rehearsalRoutes;
   metricsTargets: typeof import("../monitoring/metrics-targets/routes.ts").metricsTargetRoutes;

@@ -49,6 +49,10 @@ export const MemberAnswer = named(
     learners: Members,
     /** How far the time of the newest entry is ahead of the clock, in milliseconds; 0 as a rule. */
     logAheadMs: Schema.optional(Count),
+    /** The time of the oldest entry that this member holds, the size of its log, and the limits that are set. Since 0.8.0. */
+    history: Schema.optional(
+      Schema.Struct({ since: Count, bytes: Count, ageMs: Schema.optional(Count), bytesMax: Schema.optional(Count) }),
+    ),
     /** How far this computer's clock is ahead of the voters' median; 0 within a second, null while no majority agrees. */
     clockOffMs: Schema.optional(Schema.NullOr(Count)),
     /** When its certificate ends, Unix milliseconds, and why it could not renew it. */

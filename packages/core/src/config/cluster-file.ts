@@ -17,6 +17,7 @@ import type { MemberRoles } from "./member-roles.ts";
 import { toBackupSettings, timingOf } from "./member-settings.ts";
 import { keyLimits } from "./toml/positions.ts";
 import { timingFault, type RaftTiming } from "./raft-timing.ts";
+import type { DiskSections, RetentionKeys } from "./disk-settings.ts";
 import type { LogSection } from "./log-settings.ts";
 import type { NetworkSection } from "./network-settings.ts";
 import type { ReferenceSources } from "./references.ts";
@@ -44,6 +45,10 @@ export interface ClusterConfiguration {
   readonly local: { readonly basePort: number | null; readonly dataDir: string | null; readonly memberAgents?: true };
   readonly raft: RaftTiming;
   readonly history: { readonly keep: number };
+  /** The other keys of `[history]`. They stand apart, because `history` goes into each member's file, which older releases must read. */
+  readonly historyRetention?: RetentionKeys;
+  readonly builds?: RetentionKeys;
+  readonly volumes?: DiskSections["volumes"];
   readonly backup: BackupSettings & { readonly remoteToken: Redacted.Redacted | null };
   /** The text of every value that had references, by key, as it stood in the file. */
   readonly references: Readonly<Record<string, string>>;
@@ -129,6 +134,7 @@ function buildConfiguration(file: ClusterFile, references: Readonly<Record<strin
   const inventory = file.hosts.map((entry) => toHost(entry, nodePort));
   const isOffByOlderKey = file.cloud.provider === "local" && file.local.member_agents === false;
   const members = { ...(isOffByOlderKey && { agents: false }), ...file.members };
+  const { keep, ...historyRetention } = file.history;
   const packages = {
     ...(file.cloud.standard_packages !== undefined && { standard_packages: file.cloud.standard_packages }),
     ...(file.cloud.packages.length > 0 && { packages: file.cloud.packages }),
@@ -149,7 +155,10 @@ function buildConfiguration(file: ClusterFile, references: Readonly<Record<strin
       ...(file.local.member_agents ? { memberAgents: true } : {}),
     },
     raft: timingOf(file.raft),
-    history: file.history,
+    history: { keep },
+    ...(Object.keys(historyRetention).length > 0 && { historyRetention }),
+    ...(Object.keys(file.builds).length > 0 && { builds: file.builds }),
+    ...(Object.keys(file.volumes).length > 0 && { volumes: file.volumes }),
     backup: {
       ...toBackupSettings(file.backup),
       remoteToken: token === undefined ? null : Redacted.make(token, { label: "remote_token" }),
@@ -172,6 +181,9 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     "backup",
     "hosts",
     "logs",
+    "history",
+    "builds",
+    "volumes",
     "network",
     ...(c.machines === null ? [] : ["cloud", "pools", ...cloudNames]),
   ];
@@ -182,7 +194,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     security: { cluster_secret: null },
     local: { base_port: c.local.basePort, data_dir: c.local.dataDir, member_agents: c.local.memberAgents ?? null },
     raft: { tick_ms: c.raft.tickMs, election_ticks: c.raft.electionTicks, heartbeat_ticks: c.raft.heartbeatTicks },
-    history: c.history,
+    history: { ...c.history, ...c.historyRetention },
     backup: {
       enabled,
       interval: durationText(intervalMs),
@@ -196,6 +208,8 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     },
     ...(c.members && { members: c.members }),
     ...(c.network && { network: { ...c.network } }),
+    ...(c.builds && { builds: { ...c.builds } }),
+    ...(c.volumes && { volumes: c.volumes }),
     ...(c.logs && { logs: { ...c.logs } }),
   };
   plain["cloud"] = { ...plain["cloud"], ...c.packages };

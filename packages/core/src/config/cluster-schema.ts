@@ -14,8 +14,9 @@ import * as is from "./cluster-values.ts";
 import { keyAnnotation, orDefault, section, sectionAnnotation, struct, type KeyDoc } from "./cluster-values.ts";
 import { logs } from "./logs-section.ts";
 import { networkDefaults } from "./network-settings.ts";
-import { beatsPerElectionMin, keepDefault, keepRange, raftDefaults, raftRanges } from "./raft-timing.ts";
+import { beatsPerElectionMin, raftDefaults, raftRanges } from "./raft-timing.ts";
 import { key } from "./toml/keys.ts";
+import { builds, history, volumes } from "./disk-sections.ts";
 
 const ticks = (which: "tickMs" | "electionTicks" | "heartbeatTicks") =>
   is.defaulted(is.whole(raftRanges[which]), raftDefaults[which]);
@@ -167,15 +168,6 @@ const raft = struct({
   ),
 });
 
-const history = struct({
-  keep: key(
-    is.defaulted(is.whole(keepRange), keepDefault),
-    "100000",
-    String(keepDefault),
-    "Log entries kept behind the newest snapshot, for events, history and audit. Older ones are compacted.",
-  ),
-});
-
 const duration = (which: "intervalMs" | "debounceMs") => {
   const [low, high] = backupRanges[which];
   const fits = (written: string): boolean => parseDurationMs(written) >= low && parseDurationMs(written) <= high;
@@ -267,6 +259,11 @@ export const ClusterFile = Schema.Struct({
   azure: section(orDefault(azure, {}), "Only with provider azure. Credentials are AZURE_… variables or a managed identity."),
   raft: section(orDefault(raft, {}), "Raft timing. The defaults suit one computer and one region; slower links need more ticks."),
   history: section(orDefault(history, {}), "How much of the past stays readable."),
+  builds: section(
+    orDefault(builds, {}),
+    "How many old builds the members keep: deleted or expired artifacts that only backups name.",
+  ),
+  volumes: section(orDefault(volumes, {}), "What volumes may take of a node's disk."),
   logs: section(orDefault(logs, {}), "How much of the output of workloads is kept."),
   backup: section(orDefault(backup, {}), "Backups of the desired state, as commits of a git repository that every member has."),
 });
@@ -299,6 +296,8 @@ export const structs = {
   azure,
   raft,
   history,
+  builds,
+  volumes,
   logs,
   backup,
 };

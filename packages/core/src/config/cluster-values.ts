@@ -63,3 +63,9 @@ export const whole = ([low, high]: readonly [number, number]) => ({
   rule: `${low} to ${high}`,
 });
 export const truth = { type: "true or false", schema: Schema.Boolean, rule: "true or false" } as const;
+
+/** A size or a duration, which is stored as it was written. */
+export function optionalAmount(what: string, parse: (text: string) => number, low: string, high: string) {
+  const fits = (written: string): boolean => parse(written) >= parse(low) && parse(written) <= parse(high);
+  return optional(checked("text", Schema.String, fits, `${what} from ${low} to ${high}`));
+}

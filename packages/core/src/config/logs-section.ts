@@ -1,31 +1,25 @@
 /** The keys of `[logs]` in the cluster file. */
-import * as Schema from "effect/Schema";
 import { parseBytes } from "../kernel/text/parse-amount.ts";
 import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import * as is from "./cluster-values.ts";
 import { logDefaults } from "./log-settings.ts";
 import { key } from "./toml/keys.ts";
 
-function range(what: string, parse: (text: string) => number, low: string, high: string) {
-  const fits = (written: string): boolean => parse(written) >= parse(low) && parse(written) <= parse(high);
-  return is.optional(is.checked("text", Schema.String, fits, `${what} from ${low} to ${high}`));
-}
-
 export const logs = is.struct({
   size: key(
-    range("a size", parseBytes, "1MiB", "2GiB"),
+    is.optionalAmount("a size", parseBytes, "1MiB", "2GiB"),
     '"100MiB"',
     logDefaults.size,
     "The most that an instance keeps on its node. At the limit, the older half is deleted.",
   ),
   age: key(
-    range("a duration", parseDurationMs, "1m", "3650d"),
+    is.optionalAmount("a duration", parseDurationMs, "1m", "3650d"),
     '"30d"',
     `${logDefaults.removedAge} for removed instances, and no limit for the others`,
     "How long lines are kept, unless a size is reached first. A line is deleted after one to two times this.",
   ),
   removed_size: key(
-    range("a size", parseBytes, "0B", "1TiB"),
+    is.optionalAmount("a size", parseBytes, "0B", "1TiB"),
     '"2GiB"',
     logDefaults.removedSize,
     "The most that each node keeps of instances that the cluster has forgotten, such as those of earlier releases.",

@@ -21,7 +21,7 @@ export function parseMemberSettings(configuration: unknown): MemberSettings | nu
   if (Result.isFailure(found)) return null;
   return {
     raft: timingOf(found.success.raft),
-    history: found.success.history,
+    history: { keep: found.success.history.keep },
     backup: toBackupSettings(found.success.backup),
   };
 }

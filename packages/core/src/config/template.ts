@@ -81,6 +81,7 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
     "cloud.standard_packages": "true",
     "members.agents": "true",
     "members.entrances": "true",
+    "volumes.protect_disk": "true",
     "network.mode": '"enforcing"',
     "network.private_ports": "true",
     ...(!isCloud(provider)

@@ -61,6 +61,7 @@ import { isLaunched, reasonOf } from "./workloads/tasks/record.ts";
 import { Supervisor } from "./workloads/tasks/supervisor.ts";
 import { keptArtifactsOf, keptImagesOf, volumeIdsOf, volumesOf } from "./workloads/tasks/view.ts";
 import { BridgedMachines } from "./workloads/runtime/vm/bridge/machines.ts";
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 
 export class NodeWork implements Work {
   readonly names: NodeNames;
@@ -154,7 +155,8 @@ export class NodeWork implements Work {
     this.meter = new Meter(options.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...options, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
     const foldersOf = async (task: Task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [];
-    this.#pressure = new DiskPressure(options.folder.path, foldersOf, options.memberFolder);
+    const protectsDisk = (): boolean => portPolicyInView.entries(this.#view)[0]?.[1].protectsDisk === true;
+    this.#pressure = new DiskPressure(options.folder.path, foldersOf, options.memberFolder, protectsDisk);
     this.names = new NodeNames({
       ...options,
       checkInstance,

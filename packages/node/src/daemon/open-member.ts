@@ -25,6 +25,7 @@ import type { FolderFound } from "./folder.ts";
 import { makePeerLog } from "./peer-log.ts";
 import type { Lifecycle } from "./phase.ts";
 import { startStaleServices, type StaleServices } from "./stale-services.ts";
+import { logRetention } from "../monitoring/history/retention.ts";
 
 export type Usable = Extract<FolderFound, { v: "usable" }>;
 
@@ -66,6 +67,7 @@ export async function openMember(
     raft: (store) => settings.startRaft(store.world),
     boot: verdict.boot,
     keepEntries: () => settings.settings.history.keep,
+    retention: logRetention,
     now: d.clock.now,
     makeTransport: (store) => makeTransport(d, store, snapshots, member),
     addressOf: (store, id) => d.dialAddressOf(store, id),

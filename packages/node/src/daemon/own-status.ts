@@ -9,6 +9,7 @@ import type { Aetherd } from "./aetherd-process.ts";
 import type { Services } from "./services.ts";
 import { processUsage, startedAt } from "../base/process/usage.ts";
 import { version } from "../base/process/version.ts";
+import { describeHistory } from "../monitoring/history/retention.ts";
 
 export interface LeaderSeen {
   readonly node: string;
@@ -104,6 +105,7 @@ export function memberAnswer(d: Aetherd) {
     certificate: { until: d.tls.until, fault: d.tls.fault },
     unreached: unreachedBy(d, store),
     ...describeAgents(d),
+    ...(d.phase.p === "running" && { history: describeHistory(d.phase.services.member) }),
     index: store?.applied ?? 0,
   };
 }

@@ -6,6 +6,10 @@ import type { LoginService } from "../identity/login/service.ts";
 import { PeerObserver } from "./alerts/peer-observer.ts";
 import { alertControllers } from "./alerts/service.ts";
 import { verdictHandlers } from "./alerts/verdict-handlers.ts";
+import { DiskMeter } from "../agent/monitoring/disk-contents/disk-meter.ts";
+import type { ArtifactService } from "../workloads/artifacts/service.ts";
+import { diskContentsHandlers } from "./disk-contents/handlers.ts";
+import { listMemberContents } from "./disk-contents/member-contents.ts";
 import { logSinkCheckHandler } from "./log-sink/check-handler.ts";
 import { memberMetrics, type MetricSources } from "./metrics/member-metrics.ts";
 import { otlpHandlers } from "./metrics/otlp-handlers.ts";
@@ -15,11 +19,14 @@ import { rehearsalHandler } from "./rehearsal/handler.ts";
 import { startWatching, watchingHandlers } from "./watching.ts";
 import { causeController } from "./why/cause-controller.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
+import { clientTls } from "../base/pki/tls.ts";
+import { makePeerHttp } from "../cluster/member/peer-http.ts";
 
 interface Needs extends ClusterServices {
   readonly daemon: Daemon & MetricSources;
   readonly agents: AgentService;
   readonly secrets: MemberSecrets;
+  readonly artifacts: ArtifactService;
   readonly logins: LoginService;
 }
 
@@ -47,14 +54,24 @@ export const monitoringModule = defineModule({
       samples: watching.telemetry.feed,
       onTraffic: watching.telemetry.onTraffic,
     });
+    const diskHttp = makePeerHttp(clientTls(d.tls, { clusterId: s.cluster.id }));
+    const diskMeter = new DiskMeter(() => listMemberContents(s.artifacts));
     return {
       // Controllers ask agents through the metrics, which time the auctions.
-      gives: { sight: observer, watching, metrics, askAgents: metrics.bidding.measured((question) => agents.ask(question)) },
+      gives: {
+        sight: observer,
+        watching,
+        metrics,
+        diskMeter,
+        diskHttp,
+        askAgents: metrics.bidding.measured((question) => agents.ask(question)),
+      },
       controllers: [
         ...alerts,
         metrics.controller,
         causeController(s.store, (service, lastMs) => watching.telemetry.ownTraffic(service, lastMs)),
       ],
+      interrupt: () => diskHttp.close(),
       stop: () => watching.stop(),
     };
   },
@@ -64,6 +81,7 @@ export const monitoringModule = defineModule({
     serve(verdictHandlers, (s) => s);
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
     serve([rehearsalHandler], (s) => ({ ...s.operations, agents: s.agents }));
+    serve(diskContentsHandlers, (s) => s);
     serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
   },
 });

@@ -106,7 +106,8 @@ export class MemberEventStore implements EventStore {
     const indexesAbout: WatchParts["tells"] = (thing, from, limit) => this.indexesAbout(thing, from, limit);
     this.watches = new Watches({ registry, reader: this.reader, applied, first: () => log.first(), tells: indexesAbout, timing });
     const rows = (): number => this.state.rows.size;
-    this.horizon = new Horizon({ options, log, disk, snapshots: parts.snapshots, applied, rows });
+    const retention = options.retention && { rules: options.retention, store: this };
+    this.horizon = new Horizon({ options, log, disk, snapshots: parts.snapshots, applied, rows, retention });
     this.stateMachine = this.makeStateMachine();
   }
 

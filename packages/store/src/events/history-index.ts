@@ -2,6 +2,7 @@
  * An index from each thing ("noun/id") to the log entries that changed it. Memory holds only what is not flushed. On disk one value, a
  * pack, covers many entries. So applying and flushing cost a few bytes per event, and a query for a thing's history scans the packs.
  */
+import type { ThingFilter } from "./thing-filter.ts";
 import { ByteReader, ByteWriter } from "./varint.ts";
 
 /** A run of `(thing, index)`, in the order of the indexes; a thing is "noun/id". */
@@ -103,7 +104,7 @@ function packHistory(
 }
 
 /** The indexes of the entries about `thing` (UTF-8 of "noun/id") in a pack, ascending, each once. Throws RangeError on a cut pack. */
-export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array): number[] {
+export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array, seen?: ThingFilter): number[] {
   const reader = new ByteReader(bytes);
   const found: number[] = [];
   /** Packs of earlier builds have more than one number for a thing that was removed and made again between two flushes. */
@@ -116,6 +117,7 @@ export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array): 
       const length = reader.number();
       const at = reader.skipTo(reader.at + length);
       if (sameBytes(bytes, at, length, thing)) wanted.add(number);
+      seen?.add(bytes.subarray(at, at + length));
       things++;
     }
     index += reader.number();

@@ -1,7 +1,9 @@
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { openLevelDbState } from "./state-db.ts";
 import { OneMember, picture } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
+import { packsPerRun } from "./pack-list.ts";
+import { KnownPacks } from "./known-packs.ts";
 
 const members: OneMember[] = [];
 const leading = async (options: MemberOptions = {}): Promise<OneMember> => {
@@ -72,3 +74,29 @@ describe("the log's horizon", () => {
     expect(await keys()).toBeLessThan(before / 4);
   });
 });
+
+it("a long history is read once, and then only where the thing occurs, also after a compaction", async () => {
+  const m = await leading({ snapshotEveryEntries: 3 * packsPerRun, keepEntries: 2.5 * packsPerRun });
+  const rare: number[] = [];
+  const writeUpTo = async (last: number): Promise<void> => {
+    for (let index = m.log.last().index + 1; index <= last; index++) {
+      const isRare = [700, 2_100, 3_000].includes(index);
+      if (isRare) rare.push(index);
+      // The box's number is the index modulo the second argument.
+      m.fill(1, isRare ? index - 1 : 1);
+      m.commit();
+      await m.store.flush();
+    }
+  };
+  await writeUpTo(2_200);
+  expect(await m.store.history("box", "b1", 800, 10)).toEqual([2_100]);
+  expect(await m.store.history("box", "b0", 1, 1)).toHaveLength(1);
+  expect(await m.store.history("box", "b1", 1, 10)).toEqual(rare);
+  await writeUpTo(3_200);
+  await expect.poll(() => m.log.first()).toBeGreaterThan(1);
+  expect(await m.store.history("box", "b1", 1, 10)).toEqual(rare);
+  const reads = vi.spyOn(KnownPacks.prototype, "meets");
+  expect(await m.store.history("box", "none", 1, 10)).toEqual([]);
+  expect(reads.mock.calls.length).toBeLessThan(packsPerRun);
+  reads.mockRestore();
+}, 120_000);

@@ -1,6 +1,9 @@
-/** Keeps the log from growing for ever: a snapshot every so many entries, then the log, history and digests behind it go. */
+/**
+ * Keeps the log from growing for ever: a snapshot every so many entries or at the log's limit of size, then the log, history and digests
+ * behind it go. An entry stays while it is among the newest or is young enough, unless the log is too large.
+ */
 import type { Index, LogView, SnapshotStore } from "@aether/raft/internal/types";
-import type { ConsensusPort, EventStoreOptions } from "../types.ts";
+import type { ConsensusPort, EventStore, EventStoreOptions, LogRetention } from "../types.ts";
 import type { StateDisk } from "./state-disk.ts";
 
 export interface HorizonParts {
@@ -11,6 +14,7 @@ export interface HorizonParts {
   readonly applied: () => Index;
   /** The number of rows, which determines the cost of a snapshot. */
   readonly rows: () => number;
+  readonly retention?: { readonly rules: LogRetention; readonly store: EventStore } | undefined;
 }
 
 /**
@@ -18,13 +22,15 @@ export interface HorizonParts {
  * log itself writes, however many rows there are.
  */
 const entriesPerRow = 2;
+/** A log at its limit is cut to this share of it, so that the next entry does not cause another snapshot. */
+const shareAfterCut = 7 / 8;
 
 export class Horizon {
   private readonly parts: HorizonParts;
   private port: ConsensusPort | null = null;
   private running: Promise<void> | null = null;
   private stopped = false;
-  /** After consensus refused a snapshot, the index from which to ask again. */
+  /** After consensus refused a snapshot or a compaction, the index from which to ask again. */
   private notBefore = 0;
 
   constructor(parts: HorizonParts) {
@@ -40,7 +46,8 @@ export class Horizon {
     const { options, snapshots, applied, rows } = this.parts;
     if (this.running !== null || this.stopped || this.port === null || applied() < this.notBefore) return;
     const behind = applied() - (snapshots.latest()?.id.index ?? 0);
-    if (behind < options.snapshotEveryEntries || behind < entriesPerRow * rows()) return;
+    const isSnapshotDue = behind >= options.snapshotEveryEntries && behind >= entriesPerRow * rows();
+    if (!isSnapshotDue && this.firstWithinLimit() === null) return;
     this.running = this.round(this.port)
       .catch((error: Error) => options.onFatal(error))
       .finally(() => {
@@ -58,17 +65,35 @@ export class Horizon {
   }
 
   private async round(port: ConsensusPort): Promise<void> {
-    const { options, log, disk, applied } = this.parts;
-    let upTo: Index;
+    const { options, log, disk, retention } = this.parts;
     try {
       const snapshot = await port.snapshot();
-      upTo = Math.min(snapshot.id.index, disk.durable.index) - options.keepEntries;
+      const covered = Math.min(snapshot.id.index, disk.durable.index);
+      let upTo = covered - options.keepEntries;
+      if (retention !== undefined) upTo = Math.min(upTo, (await retention.rules.oldestWanted(retention.store)) - 1);
+      const firstWithinLimit = this.firstWithinLimit();
+      if (firstWithinLimit !== null) upTo = Math.max(upTo, Math.min(covered, firstWithinLimit - 1));
       if (upTo >= log.first() && !this.stopped) await port.compact(upTo);
+      // Consensus keeps the entries that a member needs after the snapshot that it is being sent.
+      if (firstWithinLimit !== null && upTo >= log.first()) this.postpone();
     } catch {
       // stopped, or busy with another snapshot: the log stays longer; a failing disk has ended the process elsewhere
-      this.notBefore = applied() + Math.ceil(options.snapshotEveryEntries / 8);
+      this.postpone();
       return;
     }
     if (!this.stopped) await disk.trim(log.first());
+  }
+
+  private postpone(): void {
+    const { options, applied } = this.parts;
+    this.notBefore = applied() + Math.ceil(options.snapshotEveryEntries / 8);
+  }
+
+  /** Where a log that is too large has to begin. Null if it is not too large. */
+  private firstWithinLimit(): Index | null {
+    const { log, retention } = this.parts;
+    const bytesMax = retention?.rules.bytesMax(retention.store);
+    if (bytesMax === undefined || log.firstWithin === undefined || log.firstWithin(bytesMax) <= log.first()) return null;
+    return log.firstWithin(shareAfterCut * bytesMax);
   }
 }

@@ -3,13 +3,29 @@
  * its first seq or index and its CRC. Each ends where the next begins, so the list alone tells which can be deleted.
  */
 import { invariant } from "@aether/raft/internal/errors";
+import type { ThingFilter } from "./thing-filter.ts";
 
 export interface Packed {
   readonly first: number;
   readonly crc: number;
 }
 
+/** Consecutive packs, at least one. */
+export interface PackRun {
+  readonly packs: readonly Packed[];
+  /** Where the next run begins. Undefined for the newest. */
+  readonly end: number | undefined;
+  /** Takes the things of all these packs. Undefined if they are known, or if the run is not listed from its start. */
+  readonly remember: ((things: ThingFilter) => void) | undefined;
+}
+
+export const packsPerRun = 1_024;
+
 export class PackList {
+  /** How many packs were taken away. Runs count from the first pack ever, so that their bounds do not move. */
+  private taken = 0;
+  /** By the number of the run. */
+  private readonly filters = new Map<number, ThingFilter>();
   private firsts: number[] = [];
   private crcs: number[] = [];
 
@@ -23,13 +39,33 @@ export class PackList {
     this.crcs.push(crc);
   }
 
-  /** All of them, lowest first. */
-  all(): readonly Packed[] {
-    return this.firsts.map((first, i) => ({ first, crc: this.crcs[i] as number }));
+  /** All of them, or those between two positions, lowest first. */
+  all(from = 0, to = this.size): readonly Packed[] {
+    return this.firsts.slice(from, to).map((first, i) => ({ first, crc: this.crcs[from + i] as number }));
+  }
+
+  /** The packs from the one that holds `at` on, without the runs that are known to lack the thing. */
+  runsWith(thing: Uint8Array, at: number): readonly PackRun[] {
+    const runs: PackRun[] = [];
+    for (let from = Math.max(0, this.countUpTo(at) - 1); from < this.size;) {
+      const number = Math.floor((this.taken + from) / packsPerRun);
+      const to = (number + 1) * packsPerRun - this.taken;
+      const filter = this.filters.get(number);
+      const wantsFilter = filter === undefined && (from === 0 || to - from === packsPerRun);
+      const remember = wantsFilter ? (things: ThingFilter) => void this.filters.set(number, things) : undefined;
+      if (filter?.mayHave(thing) !== false) runs.push({ packs: this.all(from, to), end: this.firsts[to], remember });
+      from = to;
+    }
+    return runs;
   }
 
   /** The newest pack that begins at or below `at`. */
   holding(at: number): Packed | undefined {
+    const count = this.countUpTo(at);
+    return count === 0 ? undefined : this.all(count - 1, count)[0];
+  }
+
+  private countUpTo(at: number): number {
     let low = 0;
     let high = this.firsts.length;
     while (low < high) {
@@ -37,7 +73,7 @@ export class PackList {
       if ((this.firsts[middle] as number) <= at) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? undefined : { first: this.firsts[low - 1] as number, crc: this.crcs[low - 1] as number };
+    return low;
   }
 
   /** Takes away at most `max` packs that hold nothing at or above `floor`, lowest first. The newest one stays. */
@@ -45,7 +81,9 @@ export class PackList {
     let count = 0;
     while (count < max && (this.firsts[count + 1] ?? Number.POSITIVE_INFINITY) <= floor) count++;
     if (count === 0) return [];
-    const gone = this.firsts.slice(0, count).map((first, i) => ({ first, crc: this.crcs[i] as number }));
+    const gone = this.all(0, count);
+    this.taken += count;
+    for (const number of this.filters.keys()) if ((number + 1) * packsPerRun <= this.taken) this.filters.delete(number);
     this.firsts = this.firsts.slice(count);
     this.crcs = this.crcs.slice(count);
     return gone;

@@ -13,12 +13,13 @@ import { digestBytes } from "./audit-chain.ts";
 import { FlushBuffer } from "./flush-buffer.ts";
 import { indexesIn } from "./history-index.ts";
 import { KnownPacks } from "./known-packs.ts";
-import type { Packs } from "./pack-list.ts";
+import type { PackRun, Packs } from "./pack-list.ts";
 import type { Rows, TakenRow } from "./rows.ts";
 import { bareKey, keyNumber, kindRange, metaKey, numberKey, rowKey, withGeneration } from "./state-db.ts";
 import type { StateDb, StateOp, StateView } from "./state-db.ts";
 import { RunningSum, encodeMeta, buildHead } from "./state-meta.ts";
 import type { StateMeta } from "./state-meta.ts";
+import { ThingFilter } from "./thing-filter.ts";
 import { Damaged, unseal } from "./value-codec.ts";
 
 /** The most rows hashed or copied, bytes of them, and packs deleted in one step, which should take a millisecond or less. */
@@ -106,27 +107,30 @@ export class StateDisk {
     // memory, view and what must be in it are of the same moment, so nothing falls between them; what is in both is dropped below
     const recent = state.history.recent(thing);
     const name = Buffer.from(thing);
-    const start = this.packs.h.holding(from)?.first ?? 0;
-    const known = new KnownPacks(
-      this.packs.h.all().filter(({ first }) => first >= start),
-      this.durable.index,
-    );
-    const range = { ...kindRange(this.generation, "h"), gte: withGeneration(this.generation, numberKey("h", start)) };
+    const runs = this.packs.h.runsWith(name, from);
+    const { generation, durable } = this;
+    const keyOf = (first: number) => withGeneration(generation, numberKey("h", first));
     const view = this.db.view();
     const found: number[] = [];
-    try {
-      for await (const page of view.scan(range)) {
+    const scanRun = async ({ packs, end, remember }: PackRun): Promise<void> => {
+      const known = new KnownPacks(packs, durable.index);
+      const range = { gte: keyOf(packs[0]!.first), lt: end === undefined ? kindRange(generation, "h").lt : keyOf(end) };
+      const isComplete = end !== undefined && end <= durable.index;
+      const seen = isComplete && remember !== undefined ? new ThingFilter() : undefined;
+      for await (const page of view.scan(range))
         for (const [key, value] of page) {
           const bare = bareKey(key);
           const first = keyNumber(bare);
           known.meets(first, value);
-          for (const index of indexesIn(first, unseal(bare, value), name)) if (index >= from) found.push(index);
-          if (found.length >= limit) break;
+          for (const index of indexesIn(first, unseal(bare, value), name, seen)) if (index >= from) found.push(index);
+          if (found.length >= limit) return;
           await this.othersTurn();
         }
-        if (found.length >= limit) break;
-      }
-      if (found.length < limit) known.end();
+      known.end();
+      if (seen !== undefined) remember?.(seen);
+    };
+    try {
+      for (const run of runs) if (found.length < limit) await scanRun(run);
     } finally {
       await view.close();
     }

@@ -74,6 +74,17 @@ export class Blocks implements LogView {
     return this.#bytes;
   }
 
+  firstWithin(bytes: number): Index {
+    let first = this.first();
+    let left = this.#bytes;
+    for (const known of this.#known) {
+      if (left <= bytes) break;
+      left -= known.bytes;
+      first = known.last + 1;
+    }
+    return first;
+  }
+
   term(i: Index): Term | "compacted" | "beyond" {
     if (i > this.#last.index) return "beyond";
     return i < this.#floor.id.index ? "compacted" : this.#terms.at(i);

@@ -44,6 +44,7 @@ export interface MemberView {
   readonly version?: string;
   readonly release?: MemberRelease;
   readonly certificate?: NonNullable<MemberAnswer["certificate"]>;
+  readonly history?: NonNullable<MemberAnswer["history"]>;
   /** How many agents it serves, and why its port for them is closed. */
   readonly agentSessions?: number;
   readonly agentFault?: string | null;
@@ -379,6 +380,7 @@ function drawMember(asked: Asked, index: number): Omit<MemberView, "reach"> {
     state: instance?.rawState ?? asked.machine?.state ?? null,
     ...(answer === null ? {} : { version: answer.version }),
     ...(answer?.release === undefined ? {} : { release: answer.release }),
+    ...(answer?.history && { history: answer.history }),
     ...(answer?.certificate === undefined ? {} : { certificate: answer.certificate }),
     ...(answer?.agents && { agentSessions: answer.agents.sessions, agentFault: answer.agents.fault }),
     ...(asked.host === undefined ? {} : { host: asked.host }),

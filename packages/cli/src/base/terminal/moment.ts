@@ -12,7 +12,7 @@ const daysMax = 3_650;
 export function parseMoment(text: string, nowMs: number, ofSecond: "start" | "end" = "end"): number | null {
   const ago = parseAgo(text.trim().replace(/\s+ago$/, ""));
   if (ago !== null) return nowMs - ago;
-  const match = /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2})(?::(\d{2})(?:\.(\d{1,3}))?)?\s*(Z|[+-]\d{2}:\d{2})?)?$/i.exec(
+  const match = /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2})(?::(\d{2})(?:[.,](\d{1,3})\d{0,6})?)?\s*(Z|[+-]\d{2}:\d{2})?)?$/i.exec(
     text.trim(),
   );
   if (match === null) return null;

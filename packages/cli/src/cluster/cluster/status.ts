@@ -42,6 +42,7 @@ import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
 import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workloads-text.ts";
 import { adviceText, viewWithMachines, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
+import { renderHistory } from "./history-text.ts";
 
 /** The members and the summaries printed above them. A part is null or absent if no member reported it, or if it has nothing to show. */
 export type StatusView = ClusterView & {
@@ -187,6 +188,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     `${headline(view, paint)}\n`,
     `${quorumText(view, paint)}   ${agreementText(view, paint)}\n`,
     view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint),
+    renderHistory(view.members, Date.now()),
     renderAgents(view, paint),
     renderWorkloads(view.workloads, paint),
     renderFences(view.fences ?? [], paint),

@@ -22,7 +22,7 @@ export const run: Run = async (call, shell) => {
       query: { ...readQuery(call), from, limit: wanted },
     });
     if (page.first > Math.max(1, from)) {
-      const hint = "[history] keep says how many entries are held; aether backup list shows earlier states";
+      const hint = "aether cluster status says how far back the history reaches; aether backup list shows earlier states";
       if (shown + page.entries.length === 0)
         throw new Failure(exit.notFound, `${notHeld(page.first)}, and no later one is about ${thing}`, hint);
       shell.err(`note: ${notHeld(page.first)}\n`);

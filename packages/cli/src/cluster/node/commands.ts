@@ -94,6 +94,19 @@ export const nodeCommands: readonly CommandSpec[] = [
     load: () => import("./top.ts"),
   },
   {
+    path: ["node", "disk"],
+    summary: "Show what fills the nodes' disks, and what can be freed",
+    about: "It deletes nothing, and needs no quorum. It exits with 5 if a node could not be\nmeasured in full.",
+    examples: [
+      { line: "aether node disk", about: "all nodes, the fullest first" },
+      { line: "aether node disk n2", about: "every part, and how to free it" },
+    ],
+    args: [{ ...nodeArgument, optional: true }],
+    flags: [...filters, timeout("how long to wait for each node (6m)")],
+    outputs: allOutputs,
+    load: () => import("./disk.ts"),
+  },
+  {
     path: ["node", "check"],
     summary: "Try out what the hosts can run, and install what they lack",
     about:

@@ -13,6 +13,7 @@ import {
   listBackups,
   requestJob,
   requireSuccess,
+  warnOfHook,
   withBackups,
   type Session,
   pollPatiently,
@@ -66,7 +67,7 @@ export async function refreshUnfilled(target: Target, { unfilled = [] }: SetsSho
 }
 
 /** Polls the jobs of a set until all have ended, also across a change of leader. `what` is "backup", "snapshot" or "restore". */
-export function followSet({ api, call, shell, name }: Target, what: string, [first = ""]: readonly string[]) {
+export async function followSet({ api, call, shell, name }: Target, what: string, [first = ""]: readonly string[]) {
   const progress = follow(shell);
   const waiting = {
     what: `the ${what} of ${name} has ended`,
@@ -74,10 +75,12 @@ export function followSet({ api, call, shell, name }: Target, what: string, [fir
     hint: `it goes on without you; see: aether volume job list`,
     say: (text: string) => progress.say(text),
   };
-  return pollPatiently<readonly JobShown[]>(waiting, async () => {
+  const ended = await pollPatiently<readonly JobShown[]>(waiting, async () => {
     const { jobs } = await clientOf(api).applicationBackups.jobs(first);
     return jobs.every(({ endedAt }) => endedAt !== null) ? { ready: jobs } : { waiting: progressText(jobs) };
   }).finally(() => progress.end());
+  for (const job of ended) warnOfHook(shell, job);
+  return ended;
 }
 
 /** Names the job that the others wait for. */

@@ -16,6 +16,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { activityText } from "./backup-text.ts";
+import { printable } from "../../base/terminal/printable.ts";
 
 export interface Session {
   readonly api: Api;
@@ -121,7 +122,7 @@ export async function requestJob(api: Api, volume: string, task: JobTask): Promi
 }
 
 /** Polls the job until it ends, or `isReady` holds, also across a change of leader. */
-export function followJob(
+export async function followJob(
   { api, call, shell }: Omit<Session, "context">,
   id: string,
   patienceMs = 86_400_000,
@@ -134,7 +135,9 @@ export function followJob(
     hint: `it goes on without you, unless: aether volume job cancel ${id}`,
     say: (text: string) => progress.say(text),
   };
-  return pollJob(api, id, waiting, isReady).finally(() => progress.end());
+  const job = await pollJob(api, id, waiting, isReady).finally(() => progress.end());
+  warnOfHook(shell, job);
+  return job;
 }
 
 export function pollJob(api: Api, id: string, waiting: Waiting, isReady = (_job: JobShown) => false): Promise<JobShown> {
@@ -161,6 +164,11 @@ export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Pro
       throw error;
     }
   });
+}
+
+export function warnOfHook(shell: Shell, { volume, state, task, outcome: { hookWarning } }: JobShown): void {
+  if (state === "succeeded" && hookWarning !== undefined)
+    shell.err(`warning: the ${task.kind} of ${volume} may be incomplete: ${printable(hookWarning)}\n`);
 }
 
 /** Throws unless the job has succeeded. A job that failed may still have made its backup or snapshot, and the hint then says so. */

@@ -10,7 +10,7 @@ export const run = withBackups(async (session) => {
     const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
     return `backup ${backup?.id} of ${id}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
   });
-  if (outcome.backup?.consistency === "none")
+  if (outcome.backup?.consistency === "none" && outcome.hookWarning === undefined)
     session.shell.err(
       'warning: the instance could write meanwhile; a database needs `before` or method = "snapshot" in [backup]\n',
     );

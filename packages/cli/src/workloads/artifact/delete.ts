@@ -12,5 +12,7 @@ export const run: Run = async (call, shell) => {
   const tags = answer;
   const rest = tags.left.length === 0 ? "" : `; its content stays as ${tags.left.join(", ")}`;
   printResult(call, shell, { index, ...tags }, `deleted ${tags.deleted.join(", ")}${rest}`);
+  if (tags.left.length === 0 && call.output !== "json")
+    shell.err("note: while a backup names it, the members keep its bytes, within the limits of [builds] in the cluster file\n");
   return exit.done;
 };

@@ -53,6 +53,8 @@ export class SearchOutput {
     const shell = this.#shell;
     const time = stream === null ? "-" : new Date(atMs).toISOString();
     const stamp = this.#hasTimes ? `${time.padEnd(timeChars)} ${printable(stream ?? "-").padEnd(streamChars)} ` : "";
-    return shell.paint("dim", `${stamp}${printable(labels.instance)} | `) + (shell.outIsTerminal ? forTerminal(text) : text);
+    // A carriage return at the start would put the line over its time and its instance.
+    const line = text.replace(/^\r+/, "");
+    return shell.paint("dim", `${stamp}${printable(labels.instance)} | `) + (shell.outIsTerminal ? forTerminal(line) : line);
   }
 }

@@ -79,6 +79,7 @@ class SearchRun {
       if (last.length > 2 * (request.lines ?? 0)) last = last.slice(last.length - (request.lines ?? 0));
     }
     await this.#output.print(last.slice(Math.max(0, last.length - (request.lines ?? 0))));
+    this.#noteDeparted(sources);
     for (const { node, placements } of chosen) {
       if (failures.get(node)?.code !== exit.notReady) continue;
       printKeptLines(placements, shell, request);
@@ -120,10 +121,20 @@ class SearchRun {
     for (const each of this.#searches.values()) each.abort();
   }
 
+  #noteDeparted({ nodes }: LogSources): void {
+    const { shell, request } = this.#target;
+    for (const { node, placements } of nodes.filter(({ hasLeft }) => hasLeft)) {
+      const meant = placements.filter((each) => this.#isMeant(each));
+      printKeptLines(meant, shell, request);
+      if (meant.length > 0) shell.err(`note: node ${node} has left the cluster, and its lines with it\n`);
+    }
+  }
+
   /** A node stays in although none of its placements is meant, because it may have forgotten ones too. */
   #choose({ nodes }: LogSources): readonly Source[] {
     const { only } = this.#target.request;
-    return nodes.flatMap(({ node, placements }) => {
+    return nodes.flatMap(({ node, placements, hasLeft }) => {
+      if (hasLeft === true) return [];
       const meant = placements.filter((each) => this.#isMeant(each));
       return only !== undefined && meant.length === 0 ? [] : { node, placements: meant };
     });

@@ -20,7 +20,11 @@ export const run: Run = (call, shell) =>
     const entries = await readHistory(api, name, count);
     if (entries.length === 0) {
       await readWorkload(api, name);
-      throw new Failure(exit.notFound, `the log no longer holds entries about ${name}`, "[history] keep says how many it holds");
+      throw new Failure(
+        exit.notFound,
+        `the log no longer holds entries about ${name}`,
+        "aether cluster status says how far back it reaches",
+      );
     }
     if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --limit N shows more\n`);
     shell.out(

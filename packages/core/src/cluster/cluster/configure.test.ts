@@ -5,6 +5,10 @@ import { parseClusterFile, redactConfiguration } from "../../config/cluster-file
 import { InstanceWanted } from "../cloud-instance/events.ts";
 import { clusterId, firstMembers, memberOf, operator, RulesBench } from "../../testing/rules-bench.ts";
 import { clusters } from "./state.ts";
+import { buildRetentionOf, historyRetentionOf } from "./retention.ts";
+import { ClusterInitialised, ClusterReady, FeatureLevelRaised } from "./events.ts";
+import { portPolicyView } from "./port-policy.ts";
+import { clusterFileTemplate } from "../../config/template.ts";
 
 const fixture = (name: string): string =>
   readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters", name), "utf8");
@@ -75,5 +79,46 @@ describe("a changed cluster file", () => {
     const bench = clusterOf(local, "local");
     const nonsense = { type: "ConfigureCluster", id: "production", configuration: { raft: 7 }, replaces: 0 };
     expect(bench.outcome(nonsense)).toBe("invalid");
+  });
+});
+
+describe("what stays on the disks", () => {
+  const dayMs = 86_400_000;
+  const MiB = 2 ** 20;
+
+  it.each([
+    ["", { ageMs: 90 * dayMs, bytesMax: 512 * MiB }],
+    ["keep = 500", {}],
+    ['keep = 500\nage = "7d"', { ageMs: 7 * dayMs, bytesMax: 512 * MiB }],
+    ['max_size = "1MiB"', { ageMs: 90 * dayMs, bytesMax: MiB }],
+  ])("the history of a new cluster with %j", (keys, retention) => {
+    expect(historyRetentionOf(clusterOf(`${local}[history]\n${keys}\n`, "local").world)).toEqual(retention);
+  });
+
+  it("the starter file limits old builds, and protects the disks of the agents that know how", () => {
+    const bench = clusterOf(clusterFileTemplate({ provider: "local", name: "production" }), "local");
+    expect(buildRetentionOf(bench.world)).toEqual({ ageMs: 30 * dayMs, bytesMax: 5_120 * MiB });
+    expect(portPolicyView.render(rowOf(bench)!, 8, bench.world)).toHaveProperty("protectsDisk", true);
+    expect(portPolicyView.render(rowOf(bench)!, 7, bench.world)).not.toHaveProperty("protectsDisk");
+  });
+
+  it("an upgraded cluster has only the limits that its file asks for, once it is finalized", () => {
+    const bench = new RulesBench();
+    const { world } = bench;
+    const first = {
+      clusterId,
+      size: 1,
+      provider: "local",
+      featureLevel: 7,
+      nextMember: 2,
+      configuration: stored(local),
+    } as const;
+    world.apply([ClusterInitialised.of("production", first), ClusterReady.of("production", {})]);
+    const limit = configure(`${local}[builds]\nmax_size = "0B"\n`);
+    expect(bench.try(limit)).toMatchObject({ reason: "feature_level" });
+    world.apply([FeatureLevelRaised.of("production", { from: 7, level: 8 })]);
+    expect([historyRetentionOf(world), buildRetentionOf(world)]).toEqual([{}, {}]);
+    bench.try(limit);
+    expect(buildRetentionOf(world)).toEqual({ bytesMax: 0 });
   });
 });

@@ -16,6 +16,7 @@ import { networkRefusal } from "./port-policy.ts";
 import { clusters, type ClusterRow } from "./state.ts";
 import { keepCreatedResources } from "../../config/created-resources.ts";
 import { poolsRefusal } from "./pool-changes.ts";
+import { retentionKeyNames } from "../../config/disk-settings.ts";
 
 export function decideConfigure(world: World, command: typeof ConfigureCluster.Type): Decision {
   const { id, replaces } = command;
@@ -49,6 +50,10 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     return refuseFeature("packages");
   if (!levelSupports(row.featureLevel, "servedProgram") && changes.some(({ key }) => key === "cloud.agent_login"))
     return refuseFeature("servedProgram", "agent_login");
+  if (!levelSupports(row.featureLevel, "retention") && changes.some(({ key }) => retentionKeyNames.includes(key)))
+    return refuseFeature("retention");
+  if (!levelSupports(row.featureLevel, "diskProtection") && changes.some(({ key }) => key === "volumes.protect_disk"))
+    return refuseFeature("diskProtection", "protect_disk");
   if (!levelSupports(row.featureLevel, "logSearch") && changes.some(({ key }) => key.startsWith("logs.")))
     return refuseFeature("logSearch", "[logs]");
   return (

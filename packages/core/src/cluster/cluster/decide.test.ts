@@ -28,6 +28,7 @@ describe("initialising a cluster", () => {
       size: 3,
       provider: "local",
       featureLevel: 8,
+      firstLevel: 8,
       nextMember: 4,
       state: "forming",
       artifacts: { root: `/artifacts/${clusterId}` },

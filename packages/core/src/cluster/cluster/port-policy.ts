@@ -9,6 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
 import { supports, theCluster, type ClusterRow } from "./state.ts";
 import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "./view-key.ts";
+import { diskSectionsIn } from "../../config/disk-settings.ts";
 
 /** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
 export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
@@ -59,8 +60,10 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
     const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0 || policy.network !== undefined;
     if (!levelSupports(level, "privatePorts")) return undefined;
     const logs = logSectionIn(row.configuration);
-    if (Object.keys(logs).length > 0) return { ...policy, logs };
-    return asksForSomething ? policy : undefined;
+    const protectsDisk =
+      levelSupports(level, "diskProtection") && diskSectionsIn(row.configuration).volumes?.protect_disk === true;
+    const others = { ...(Object.keys(logs).length > 0 && { logs }), ...(protectsDisk && { protectsDisk }) };
+    return asksForSomething || Object.keys(others).length > 0 ? { ...policy, ...others } : undefined;
   },
 };
 

@@ -54,6 +54,8 @@ export interface ClusterRow {
   readonly provider: Provider;
   /** Event types of a higher level are not written yet. */
   readonly featureLevel: number;
+  /** The level that the cluster began with, which chooses some defaults. Absent if that was below 8. */
+  readonly firstLevel?: number;
   /** Index of the entry that raised it to level 6; not there in a cluster that began with that. */
   readonly level6Index?: number;
   /** Index of the entry that raised it from level 6 to 8 or above. A raise to level 7 has left no index. */
@@ -188,6 +190,7 @@ const initialised = (event: typeof ClusterInitialised.Type): ClusterRow => ({
   size: event.size,
   provider: event.provider,
   featureLevel: event.featureLevel,
+  ...(levelSupports(event.featureLevel, "retention") && { firstLevel: event.featureLevel }),
   nextMember: event.nextMember,
   state: "forming",
   artifacts: null,

@@ -11,6 +11,8 @@ export interface PortPolicy {
   /** Absent while the private network is off. */
   readonly network?: NetworkSettings;
   readonly logs?: LogSection;
+  /** `[volumes] protect_disk`. Level 8. */
+  readonly protectsDisk?: true;
 }
 
 export const portPolicyInView = viewKey<PortPolicy>("cluster");

@@ -18,7 +18,7 @@ import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
 import { interruption, mayRunOn, review, runningOn, nextStartTime } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
-import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
+import { leaseProofMs, readingsApartMs, retryMs, tooSoon } from "./times.ts";
 
 /** A level that has started: a switch to use, or a time to wait. `hasPassedReset`: a reset has shown that the switch is the node's. */
 export type Step = { readonly step: number } & (
@@ -65,7 +65,8 @@ export const stepRules = [
       const { level, offAt } = row.trying;
       if (offAt === null) return { events: [events.FenceReadOff.of(id, { evidence })], answer: false };
       const isHeard = contactOf(world, id) === "reachable" || memberContactOf(world, id) === "reachable";
-      if (at - offAt < readingsApartMs || isHeard) return { events: [], answer: false };
+      if (at - offAt < readingsApartMs) return { events: [], answer: tooSoon };
+      if (isHeard) return { events: [], answer: false };
       // If the device is another host's, the node still runs. Once it is lost its lease is over, and it has ended its singletons by itself.
       if (isUnverified === true && contactOf(world, id) === "suspected") return { events: [], answer: false };
       if (isUnverified === true && verifiesDevices(world) && mayRunOn(world, id))

@@ -4,6 +4,8 @@ import { backoffMs } from "../../kernel/backoff.ts";
 
 /** Between the two readings that prove a switch off. */
 export const readingsApartMs = 5_000 * timeScale;
+/** The answer to a second reading that, by the log's time, comes earlier than that. */
+export const tooSoon = "too-soon";
 /** How long a fence waits after a pool's guard has released it, because nodes return one by one. */
 export const stragglersMs = 60_000 * timeScale;
 

@@ -2,6 +2,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { volumeJobs } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
+import { findHookWarning } from "./hook-warning.ts";
 
 const watched = {
   backup: "backup",
@@ -30,6 +31,12 @@ export const volumeBackupFailing: Condition = {
         // Whoever asks for a snapshot sees it fail, and may never ask again.
         return last?.state === "failed" && (kind !== "snapshot" || last.dueAt !== null);
       }) ?? [];
+    if (what === undefined && findHookWarning(world, id) !== undefined)
+      return {
+        summary: `the last backup of volume ${id} may be incomplete, because of an error in its hook`,
+        next: { when: "to see why", command: `aether volume show ${id}` },
+        needsPerson: true,
+      };
     if (what === undefined) return null;
     return {
       summary: `the last ${what} of volume ${id} has failed`,

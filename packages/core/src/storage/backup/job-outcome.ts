@@ -53,7 +53,9 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  const reported = supports(world, "backupTools") ? fromNode : withoutExcluded(fromNode);
+  const { hookWarning: _hookWarning, ...withoutWarning } = fromNode;
+  const known = supports(world, "hookWarnings") ? fromNode : withoutWarning;
+  const reported = supports(world, "backupTools") ? known : withoutExcluded(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
@@ -125,6 +127,8 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   const { addedBytes: _addedBytes, ...newBackup } = backup;
   const label = job.set && { set: labelOfSet(job.set) };
   events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label } }));
+  // Backups of a failed dump must not push the good ones out.
+  if (outcome.hookWarning !== undefined) return events;
   // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.
   const isUpkeepQueued = jobsOf(world, volume).some(({ row }) => row.state === "queued" && "upkeep" in row.task);
   if (!isUpkeepQueued) events.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));

@@ -14,6 +14,7 @@ import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { isRetentionPaused } from "./owner.ts";
+import { findHookWarning } from "./hook-warning.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
@@ -48,6 +49,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     );
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
+  const hookWarning = findHookWarning(world, volume);
   const isStuck = !isResponding(world, world.get(volumes, volume)?.row.node ?? "");
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
   return {
@@ -61,6 +63,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     jobs: open,
     problems: [
       ...failures,
+      ...(hookWarning === undefined ? [] : [`its last backup may be incomplete, so no old ones are removed: ${hookWarning}`]),
       ...explainMissingSecrets(jobs),
       ...explainPausedRetention(world, volume),
       ...(location === repository ? explainMisdated(world, volume) : []),

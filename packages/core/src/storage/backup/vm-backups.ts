@@ -169,7 +169,7 @@ export function recordVmBackups(world: World, job: VmJob, outcome: Outcome, newJ
   const isUpkeepQueued = world
     .by(volumeJobs, "instance", instance)
     .some(({ row }) => row.state === "queued" && row.vm !== undefined && row.task.kind === "verify");
-  if (backup === undefined || isUpkeepQueued) return events;
+  if (backup === undefined || isUpkeepQueued || outcome.hookWarning !== undefined) return events;
   const upkeep = { task: { kind: "verify", upkeep: true }, tenant: job.tenant, dueAt: null, vm: job.vm } as const;
   return [...events, VolumeJobRequested.of(newJobId, upkeep)];
 }

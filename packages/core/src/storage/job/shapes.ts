@@ -229,6 +229,8 @@ export const Outcome = Schema.Struct({
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
   /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
+  /** The `before` hook has ended with 0, but may not have done its work. Feature level 8. */
+  hookWarning: optional(Fault),
   /** Of a backup: the generated secrets that the node could not read. Feature level 8. */
   missingSecrets: optional(listOf(SecretPath, carriedSecretsMax)),
   /** From the node of a restore: the generated secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */

@@ -71,10 +71,16 @@ export function listNodesToAsk(world: World, target: LogTarget): readonly string
     .map(({ id }) => id);
 }
 
-export function showLogSources(target: LogTarget, furtherNodes: readonly string[], isComplete: boolean): LogSources {
+export function showLogSources(
+  world: World,
+  target: LogTarget,
+  furtherNodes: readonly string[],
+  isComplete: boolean,
+): LogSources {
   const byNode = Map.groupBy(target.placements, ({ row }) => row.node);
   const nodes = [...byNode.keys(), ...furtherNodes].toSorted().map((node) => ({
     node,
+    ...(world.get(agents, node)?.row.left !== false && { hasLeft: true as const }),
     placements: (byNode.get(node) ?? []).map(({ id, row }) => ({
       placement: id,
       instance: `${row.workload}.${row.slot}`,

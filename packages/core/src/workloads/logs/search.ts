@@ -8,6 +8,13 @@ export const searchedLinesMax = 100_000;
 /** Such a pattern needs no regular expression. */
 export const isPlainText = (pattern: string): boolean => !/[$()*+.?[\\\]^{|}]/.test(pattern);
 
+/** A line as it is stored and, if that differs, as a terminal shows it. A pattern may match either. */
+export function searchedForms(line: string): readonly string[] {
+  // oxlint-disable-next-line no-control-regex -- the escape that begins a colour
+  const shown = line.replaceAll(/\u001B\[[\d:;?]*[A-Za-z]|\r/g, "");
+  return shown === line ? [line] : [line, shown];
+}
+
 /** Which logs a caller means and may read. Only a member makes one. */
 export interface LogSelector {
   /** Of a caller who is confined to a tenant. */

@@ -22,7 +22,14 @@ export const LogSources = named(
     isOver: Schema.Boolean,
     /** False if a node has not said in time whether it has logs of forgotten placements. */
     isComplete: Schema.Boolean,
-    nodes: Schema.Array(Schema.Struct({ node: Schema.String, placements: Schema.Array(KnownPlacement) })),
+    nodes: Schema.Array(
+      Schema.Struct({
+        node: Schema.String,
+        placements: Schema.Array(KnownPlacement),
+        /** The node is no longer in the cluster, so its logs cannot be read. Since 0.8.0. */
+        hasLeft: Schema.optionalKey(Schema.Literal(true)),
+      }),
+    ),
   }),
 );
 export type LogSources = typeof LogSources.Type;

@@ -11,7 +11,7 @@ import { defaultDriverOptions } from "@aether/raft/internal/driver/default-optio
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { LogStorage, NodeId, OpenVerdict, SnapshotStore, Transport } from "@aether/raft/internal/types";
 import { openEventStore, StateLost } from "@aether/store/internal/events/open";
-import type { EventStore, Submission } from "@aether/store/internal/types";
+import type { EventStore, LogRetention, Submission } from "@aether/store/internal/types";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { sharedTimer } from "../../host/shared-timer.ts";
 
@@ -29,6 +29,7 @@ export interface MemberParts<T extends Transport> {
   readonly raft: (store: EventStore) => RaftTiming;
   /** How many entries are kept behind the newest snapshot. It is a function because the setting can change. */
   readonly keepEntries: () => number;
+  readonly retention?: LogRetention;
   /** The time that entries get from this member while it leads, Unix milliseconds. */
   readonly now: () => number;
   /** Called once the store is open, because its rows have the members' addresses. */
@@ -128,6 +129,7 @@ async function openStore(p: MemberParts<Transport>): Promise<EventStore | StateR
     get keepEntries() {
       return p.keepEntries();
     },
+    retention: p.retention,
     onFatal: p.onFatal,
     onDenied: p.onDenied,
     onRecovered: p.onRecovered,

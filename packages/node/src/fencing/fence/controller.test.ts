@@ -94,6 +94,16 @@ describe("nothing is proven by", () => {
     expect(r.fence()).toMatchObject({ state: "unproven", failures: [{ evidence: expect.stringContaining("still responds") }] });
   });
 
+  it("two readings while the log's time stands still", async () => {
+    await silence(7_000);
+    r.logTime = r.clock.now();
+    await r.pass(51_000);
+    expect(r.fence()).toMatchObject({
+      state: "unproven",
+      failures: [{ evidence: expect.stringContaining("cluster repair-time") }],
+    });
+  });
+
   it("a reading of an earlier step", async () => {
     await silence(7_000);
     r.changeLeader();

@@ -9,7 +9,7 @@ import {
   RecordLeaseExpiry,
 } from "@aether/core/internal/fencing/fence/commands";
 import type { Step } from "@aether/core/internal/fencing/fence/steps";
-import { readingsApartMs } from "@aether/core/internal/fencing/fence/times";
+import { readingsApartMs, tooSoon } from "@aether/core/internal/fencing/fence/times";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -109,9 +109,12 @@ export class FenceLevelRun {
       }
       if (reading.power !== "off") throw new Error(`it did not stay off: ${reading.evidence}`);
       // The rule takes the second reading as proof only while the node is silent.
-      if (await record(reading)) return;
-      if (this.#ports.timers.now() - since >= silenceMs)
-        throw new Error(`the node still responds, so this fence device is another machine's: ${reading.evidence}`);
+      const answer = await record(reading);
+      if (answer === true) return;
+      if (this.#ports.timers.now() - since < silenceMs) continue;
+      if (answer === tooSoon)
+        throw new Error("the power is off, but no proof counts while the log's time is ahead; run: aether cluster repair-time");
+      throw new Error(`the node still responds, so this fence device is another machine's: ${reading.evidence}`);
     }
   }
 
@@ -119,10 +122,10 @@ export class FenceLevelRun {
    * Throws `Overtaken` when the command is refused. Otherwise returns the rule's answer: whether the power may be cut now, or whether a
    * reading has ended the level.
    */
-  async #submit(command: Command): Promise<boolean> {
+  async #submit(command: Command): Promise<boolean | typeof tooSoon> {
     const answer = await this.#ports.submit(command);
     if (!answer.ok) throw new Overtaken();
-    return answer.answer === true;
+    return answer.answer === tooSoon ? tooSoon : answer.answer === true;
   }
 
   async #sleep(ms: number): Promise<void> {

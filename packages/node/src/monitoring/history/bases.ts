@@ -15,7 +15,7 @@ export interface Base extends Moment {
   readonly bytes: number;
 }
 
-export const baseLimits = { filesMax: 24, bytesMax: 128 * 1024 * 1024, fileBytesMax: 32 * 1024 * 1024 };
+export const baseLimits = { filesMax: 400, bytesMax: 128 * 1024 * 1024, fileBytesMax: 32 * 1024 * 1024 };
 const syncBytes = 1024 * 1024;
 
 export class Bases {

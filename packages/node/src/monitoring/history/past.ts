@@ -127,7 +127,8 @@ export class Past {
   #starts(): readonly Moment[] {
     const { first } = this.#parts.store.stats();
     const held = this.#bases.held.filter(({ index }) => index + 1 >= first);
-    return first <= 1 && held.length < baseLimits.filesMax ? [{ index: 0, at: 0 }, ...held] : held;
+    const isEmptyWorldNear = first <= 1 && (held[0]?.index ?? 0) <= page.max * page.entries;
+    return isEmptyWorldNear ? [{ index: 0, at: 0 }, ...held] : held;
   }
 
   /** The oldest moment that can be shown: the present, if there is no start. The first entries of a log are Raft's own, and have no time. */
@@ -258,7 +259,7 @@ const beyondHorizon = ({ index, at }: Moment): Rejection =>
   reject(
     "compacted",
     `the history of this member reaches back only to entry ${index}, of ${new Date(at).toISOString()}`,
-    "raise [history] keep for a longer reach; earlier states are in backups: aether backup list",
+    "raise [history] age for a longer reach; earlier states are in backups: aether backup list",
   );
 
 /** Applies events exactly as the store does, with the events that they imply. */

@@ -91,14 +91,14 @@ it("a member keeps what a row or a kept backup names, and everything while it ca
   const head = git("rev-parse HEAD");
   const world = new MemoryWorld(registry.nouns);
   world.put("artifact", { id: inRow, version: 1, index: 1, at: 1, row });
-  const service = { parts: {} as ArtifactParts, folder, signal, backedUp: new Map<string, number>() };
+  const service = { parts: {} as ArtifactParts, folder, signal, backedUp: new Map<string, number>(), namedByBackups: [] };
   const heldAfter = async (commit: string, barrier: number | Rejection = 1): Promise<Set<string>> => {
     world.put("backup", { id: "home", version: 1, index: 1, at: 1, row: { last: { commit }, open: null } });
     const parts = { store: { world }, gateway: { barrier: async () => barrier }, backups: () => ({ dir: join(dir, ".git") }) };
     await collectGarbage(Object.assign(service, { parts }), 0);
-    const { backedUp } = service;
+    const { namedByBackups } = service;
     await collectGarbage(service, collectMs);
-    expect(service.backedUp, "unchanged backups are not read again").toBe(backedUp);
+    expect(service.namedByBackups, "unchanged backups are not read again").toBe(namedByBackups);
     return new Set(await folder.held());
   };
   expect((await heldAfter(head, reject("no_leader", ""))).size).toBe(3);
@@ -116,4 +116,46 @@ it("a deposed leader completes no upload", async () => {
   expect(await advanceUpload(service, await add(Buffer.from("a")), { bytes: 1 }, { role: "operator", name: "admin" })).toEqual(
     deposed,
   );
+});
+
+it("old builds go by size and by age, but none that has a row or is in the newest backup", async () => {
+  const { dir, folder, add, git } = setUp();
+  const row = { bytes: 10, touched: 1, tags: [{ name: "a", version: "1", file: "a", temporary: true, uploaded: 1, by: "" }] };
+  const world = new MemoryWorld(registry.nouns);
+  const put = (noun: string, id: string, content: object) => world.put(noun, { id, version: 1, index: 1, at: 1, row: content });
+  const names = new Map<string, string>();
+  git("init -b main");
+  for (const name of ["current", "first", "second", "newest"]) {
+    const id = await add(Buffer.from(name));
+    const { path = "", text = "" } = wantedFile(artifact, { id, row }) ?? {};
+    names.set(id, name);
+    if (name === "current") put("artifact", id, row);
+    rmSync(join(dir, "artifacts"), { recursive: true, force: true });
+    mkdirSync(dirname(join(dir, path)), { recursive: true });
+    writeFileSync(join(dir, path), text);
+    for (const line of ["add -A artifacts", `commit -m ${name}`]) git(line);
+  }
+  put("backup", "home", { last: { commit: git("rev-parse HEAD") }, open: null });
+  const parts = {
+    store: { world },
+    gateway: { barrier: async () => 1 },
+    backups: () => ({ dir: join(dir, ".git") }),
+    clock: () => Date.now() + 10 * 86_400_000,
+  } as unknown as ArtifactParts;
+  const heldAnywhere = async () => new Set(await folder.held());
+  const service = { parts, folder, signal, backedUp: new Map<string, number>(), heldAnywhere };
+  const heldWith = async (builds: object): Promise<string> => {
+    put("cluster", "home", { featureLevel: 8, firstLevel: 8, configuration: { builds } });
+    for (const asOf of [0, collectMs]) await collectGarbage(service, asOf);
+    return (await folder.held())
+      .map((digest) => names.get(digest) ?? "")
+      .toSorted()
+      .join();
+  };
+  expect(await heldWith({})).toBe("current,first,newest,second");
+  expect(await heldWith({ max_size: "25B" })).toBe("current,newest,second");
+  expect(await heldWith({ age: "9d" })).toBe("current,newest");
+  expect(await heldWith({ max_size: "0B" })).toBe("current,newest");
+  await heldWith({});
+  expect(service.backedUp.size, "what is gone is not fetched again").toBe(2);
 });

@@ -1,4 +1,5 @@
-/** Which artifacts the kept backups name. */
+/** Which artifacts the kept backups name, and which of those the members keep. */
+import type { Retention } from "@aether/core/internal/cluster/cluster/retention";
 import { artifactBackup, isDesiredArtifact } from "@aether/core/internal/workloads/artifact/restore";
 import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { registry } from "@aether/core/internal/registry";
@@ -8,20 +9,45 @@ import type { Repository } from "@aether/store/internal/git/repository";
 import { Steps } from "@aether/store/internal/git/steps";
 import { ownPace } from "@aether/store/internal/pace";
 
-/** Sizes by digest. It reads only what differs from one commit to the next. */
-export async function artifactsInBackups(repository: Repository, signal: AbortSignal): Promise<Map<string, number>> {
-  const found = new Map<string, number>();
+export interface BackedUpArtifact {
+  readonly digest: string;
+  readonly bytes: number;
+  /** The time of the newest backup that names it. */
+  readonly namedAtMs: number;
+  readonly isInNewestBackup: boolean;
+}
+
+/** Those of the newest backups come first. It reads only what differs from one commit to the next. */
+export async function listBackedUpArtifacts(repository: Repository, signal: AbortSignal): Promise<readonly BackedUpArtifact[]> {
+  const found = new Map<string, BackedUpArtifact>();
   const steps = new Steps(ownPace(), signal);
   let newer: string | null = null;
   for await (const { commit } of repository.log(Infinity)) {
     for await (const { path, to } of changedFiles(repository, newer, commit.tree, (name) => name === artifactBackup.folder)) {
       if (to === null) continue;
       const { id, wanted } = parseThing(registry, path, await readBlobText(repository, to));
-      if (isDesiredArtifact(wanted)) found.set(id, wanted.bytes);
+      if (isDesiredArtifact(wanted) && !found.has(id))
+        found.set(id, { digest: id, bytes: wanted.bytes, namedAtMs: 1_000 * commit.at, isInNewestBackup: newer === null });
       if (steps.due) await steps.rest();
     }
     newer = commit.tree;
     if (steps.due) await steps.rest();
   }
-  return found;
+  return [...found.values()];
+}
+
+/** The newest old builds that the limits allow. A cluster must be able to return to its newest backup, so what that names stays anyway. */
+export function selectKeptBuilds(
+  builds: readonly BackedUpArtifact[],
+  { ageMs = Infinity, bytesMax = Infinity }: Retention,
+  nowMs: number,
+): readonly BackedUpArtifact[] {
+  const kept: BackedUpArtifact[] = [];
+  let room = bytesMax;
+  for (const build of builds) {
+    const isAllowed = nowMs - build.namedAtMs <= ageMs && build.bytes <= room;
+    if (isAllowed) room -= build.bytes;
+    if (isAllowed || build.isInNewestBackup) kept.push(build);
+  }
+  return kept;
 }

@@ -13,9 +13,10 @@ import { Repository } from "@aether/store/internal/git/repository";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import { BackOff } from "../../cluster/runner/back-off.ts";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
-import { artifactsInBackups } from "./backed-up.ts";
+import { listBackedUpArtifacts, selectKeptBuilds, type BackedUpArtifact } from "./backed-up.ts";
 import { copyToRemote, type SizedArtifact } from "./remote.ts";
 import type { ArtifactService } from "./service.ts";
+import { buildRetentionOf } from "@aether/core/internal/cluster/cluster/retention";
 
 /**
  * The time between two collections, and the least time for which an unwanted file is kept. It is well above `heldMs`, in which an upload
@@ -73,11 +74,11 @@ const upkeep = (service: ArtifactService): NodeController => ({
   },
 });
 
+type Collector = Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp" | "backedUpTo" | "namedByBackups"> &
+  Partial<Pick<ArtifactService, "heldAnywhere">>;
+
 /** Deletes nothing unless it knows all that rows and backups name. */
-export async function collectGarbage(
-  service: Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp" | "backedUpTo">,
-  asOf = performance.now(),
-): Promise<void> {
+export async function collectGarbage(service: Collector, asOf = performance.now()): Promise<void> {
   const { parts, folder, signal } = service;
   if (typeof (await readPoint(parts, "linearizable")) !== "number") return;
   const { world } = parts.store;
@@ -85,15 +86,32 @@ export async function collectGarbage(
   if (last !== null) {
     const repository = await Repository.open(parts.backups().dir);
     const head = await repository.head();
-    if (service.backedUpTo !== head) service.backedUp = await artifactsInBackups(repository, signal);
+    if (service.backedUpTo !== head) service.namedByBackups = await listBackedUpArtifacts(repository, signal);
     service.backedUpTo = head;
+    service.backedUp = new Map((await listKeptForBackups(service)).map(({ digest, bytes }) => [digest, bytes]));
     // This member's repository is not at the last backup, or (below) a backup is under way: it may name artifacts that are unknown here.
     if (head !== last.commit) return;
   }
   if (open !== null) return;
-  const isWanted = (digest: string): boolean =>
-    world.get(artifacts, digest) !== undefined || service.backedUp.has(digest) || findUsers(world, digest).length > 0;
-  await folder.collect(isWanted, collectMs, asOf);
+  await folder.collect((digest) => service.backedUp.has(digest) || isCurrentArtifact(world, digest), collectMs, asOf);
+}
+
+/** No limit takes such an artifact. Its users include the release that a rollback returns to. */
+const isCurrentArtifact = (world: World, digest: string): boolean =>
+  world.get(artifacts, digest) !== undefined || findUsers(world, digest).length > 0;
+
+async function listKeptForBackups(service: Collector): Promise<readonly BackedUpArtifact[]> {
+  const { parts, namedByBackups = [] } = service;
+  const { world } = parts.store;
+  const retention = buildRetentionOf(world);
+  if (Object.keys(retention).length === 0) return namedByBackups;
+  const { current = [], old = [] } = Object.groupBy(namedByBackups, ({ digest }) =>
+    isCurrentArtifact(world, digest) ? "current" : "old",
+  );
+  // After a limit is raised, the members would otherwise search for ever for the builds that they have all deleted.
+  const held = old.length === 0 ? undefined : await service.heldAnywhere?.();
+  const present = old.filter(({ digest }) => held?.has(digest) !== false);
+  return [...current, ...selectKeptBuilds(present, retention, parts.clock())];
 }
 
 /** On the leader: copies the artifacts to the backups' git remote, once a backup has been pushed there. */

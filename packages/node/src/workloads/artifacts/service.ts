@@ -15,6 +15,7 @@ import type { OperationDeps } from "../../cluster/gateway/operations.ts";
 import { tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
 import { makePeerHttp, type PeerHttp } from "../../cluster/member/peer-http.ts";
 import type { Log } from "../../base/process/log.ts";
+import type { BackedUpArtifact } from "./backed-up.ts";
 import { remoteSource } from "./remote.ts";
 import { TenantUploads } from "./tenant-uploads.ts";
 
@@ -47,7 +48,9 @@ export class ArtifactService {
   onDamaged = (): void => undefined;
   /** How the copy at the backups' remote stands. The leader's controller of those copies sets it. */
   remoteCopy: ((digest: string) => RemoteCopy | undefined) | undefined;
-  /** Sizes by digest of what the backups named when they were last read. */
+  /** What the backups named when they were last read. */
+  namedByBackups?: readonly BackedUpArtifact[];
+  /** Sizes by digest of those among them that this member keeps. */
   backedUp: ReadonlyMap<string, number> = new Map();
   /** The newest commit of the backups when they were last read. */
   backedUpTo?: string | null;

@@ -19,6 +19,6 @@ export const logSourcesHandlers: readonly Handler<WorldParts & AgentParts>[] = [
       names.length === 0 ? [] : await d.agents.ask({ names, topic: logSourcesTopic, body: target.selector, withinMs });
     const answered = replies.filter(({ fault }) => fault === undefined);
     const further = answered.filter(({ body }) => body === true).map(({ name }) => name);
-    return showLogSources(target, further, answered.length === names.length);
+    return showLogSources(d.store.world, target, further, answered.length === names.length);
   }),
 ];

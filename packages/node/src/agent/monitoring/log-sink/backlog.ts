@@ -35,8 +35,10 @@ export interface Portion extends LabelledLines {
 }
 
 /** A batch ends with the line that passes this. A line counts with about what the formats add to it. */
-const batchChars = 1024 * 1024;
-const overheadChars = 150;
+export const batchBytes = 1024 * 1024;
+const overheadBytes = 150;
+
+export const weighLine = ({ text }: Pick<LogLine, "text">): number => Buffer.byteLength(text) + overheadBytes;
 
 export class Backlog {
   readonly #dataDir: string;
@@ -75,17 +77,17 @@ export class Backlog {
   }
 
   /** The same lines come again until they are acknowledged. */
-  async nextBatch(): Promise<readonly Portion[]> {
+  async nextBatch(bytesMax = batchBytes): Promise<readonly Portion[]> {
     const batch: Portion[] = [];
-    let room = batchChars;
+    let room = bytesMax;
     this.#batchCount++;
     for (const log of await this.#listLogs()) {
       // A log that has no room is still read once, so that its wait is timed and a loss of its lines is noticed.
       if (room <= 0 && this.#positions.get(log.placement)?.waitingSinceMs !== undefined) continue;
-      const { portion, chars } = await this.#read(log, room);
+      const { portion, bytes } = await this.#read(log, room);
       if (room <= 0 || portion.lines.length === 0) continue;
       batch.push(portion);
-      room -= chars;
+      room -= bytes;
       if (room <= 0) this.#filled.set(log.placement, this.#batchCount);
     }
     return batch;
@@ -117,12 +119,12 @@ export class Backlog {
     return logs.toSorted((a, b) => turnOf(a) - turnOf(b));
   }
 
-  async #read({ placement, folder, labels, isRemoved }: KeptLog, room: number): Promise<{ portion: Portion; chars: number }> {
+  async #read({ placement, folder, labels, isRemoved }: KeptLog, room: number): Promise<{ portion: Portion; bytes: number }> {
     const position = this.#positions.get(placement);
     const wasWaiting = position?.waitingSinceMs !== undefined;
     let start = position?.cursor;
     const lines: LogLine[] = [];
-    let chars = 0;
+    let bytes = 0;
     let isLast = true;
     for await (const read of readLines(folder, { from: start, ...(isRemoved && { unfinishedMs: 0 }) })) {
       // A quiet log's files are deleted for their age, long after the sink has had them. Only a second rotation leaves an older file.
@@ -130,17 +132,17 @@ export class Backlog {
       if (start === undefined || read.followsGap) start = { file: (read.lines[0] as LogLine).cursor.file, offset: 0 };
       for (const line of read.lines) {
         lines.push(line);
-        chars += line.text.length + overheadChars;
-        if (chars >= room) break;
+        bytes += weighLine(line);
+        if (bytes >= room) break;
       }
-      isLast = chars < room;
+      isLast = bytes < room;
       if (!isLast) break;
     }
     if (wasWaiting && lines.length === 0 && (await hasExpired(folder))) this.noteGap();
     if (start !== undefined)
       this.#positions.set(placement, { cursor: start, ...(lines[0] && { waitingSinceMs: lines[0].atMs }) });
     if (isRemoved && lines.length === 0) this.#finished.add(placement);
-    return { portion: { placement, labels, lines, isLast }, chars };
+    return { portion: { placement, labels, lines, isLast }, bytes };
   }
 }
 

@@ -13,8 +13,8 @@ export interface SenderParts {
   readonly credentials: Credentials;
 }
 
-/** `refused`: the sink works, and will never take some of these lines. */
-export type Delivery = "taken" | "refused";
+/** `refused`: the sink works, and will never take some of these lines. `too-large`: it may take them in smaller batches. */
+export type Delivery = "taken" | "refused" | "too-large";
 
 export class Sender {
   readonly #parts: SenderParts;
@@ -31,10 +31,15 @@ export class Sender {
     try {
       return await this.#deliver(batch, this.#credentialAgeMs, stopped);
     } catch (error) {
-      if (!(error instanceof StatusFault) || error.status !== 400) throw error;
-      // OTLP forbids sending such a batch again, and it would hold up all later lines. But a server that is set up wrongly answers 400 to
+      if (!(error instanceof StatusFault) || ![400, 413].includes(error.status)) throw error;
+      if (error.status === 413 && batch.flatMap(({ lines }) => lines).length > 1) return "too-large";
+      // OTLP forbids sending such a batch again, and it would hold up all later lines. But a server that is set up wrongly answers so to
       // everything, so the batch is given up only if the server takes another.
-      await this.#deliver(this.#ownLine("the sink has refused a batch with status 400"), this.#credentialAgeMs, stopped);
+      await this.#deliver(
+        this.#ownLine(`the sink has refused a batch with status ${error.status}`),
+        this.#credentialAgeMs,
+        stopped,
+      );
       return "refused";
     }
   }

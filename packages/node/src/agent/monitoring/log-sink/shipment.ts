@@ -5,7 +5,7 @@ import type { LogSinkRow } from "@aether/core/internal/monitoring/log-sink/state
 import type { SinkState } from "@aether/core/internal/monitoring/sink/limits";
 import { countFailure, type SinkFailure } from "../../../host/sinks/attempts.ts";
 import type { AgentPorts } from "../../ports.ts";
-import type { Backlog } from "./backlog.ts";
+import { batchBytes, weighLine, type Backlog } from "./backlog.ts";
 import { Sender, type SenderParts } from "./sender.ts";
 
 export interface ShipmentParts extends SenderParts, Pick<AgentPorts, "log"> {
@@ -15,6 +15,8 @@ export interface ShipmentParts extends SenderParts, Pick<AgentPorts, "log"> {
 
 /** A shorter wait is not reported: each change of a report is an entry in the cluster's log. */
 const graceMs = 30_000;
+/** Batches grow back slowly after a sink has found one too large, because the cause may have been a single line. */
+const batchGrowth = 1.05;
 const gapReportMs = 86_400_000;
 
 /** One revision of one sink. The backlog passes on to the next revision. */
@@ -26,6 +28,7 @@ export class Shipment {
   readonly #sender: Sender;
   readonly #stopped = new AbortController();
   readonly #running: Promise<void>;
+  #batchBytes = batchBytes;
   #failure: SinkFailure | null = null;
   /** The first fault of this trouble. The report keeps it, so that a sink with changing faults writes no entries. */
   #fault: string | null = null;
@@ -71,14 +74,26 @@ export class Shipment {
     }
   }
 
+  async #sendBatch(): Promise<void> {
+    const batch = await this.backlog.nextBatch(this.#batchBytes);
+    if (batch.length === 0) return;
+    const delivery = await this.#sender.send(batch, this.#stopped.signal);
+    if (delivery === "too-large") {
+      const sentBytes = batch.flatMap(({ lines }) => lines).reduce((sum, line) => sum + weighLine(line), 0);
+      this.#batchBytes = Math.min(this.#batchBytes, sentBytes) / 2;
+      return;
+    }
+    if (delivery === "refused") this.backlog.noteGap();
+    this.backlog.acknowledge(batch);
+    this.#batchBytes = Math.min(batchBytes, batchGrowth * this.#batchBytes);
+  }
+
   /** Returns the pause before the next pass. */
   async #pass(): Promise<number> {
     const { log, pollMs } = this.#parts;
     const sink = this.#name;
     try {
-      const batch = await this.backlog.nextBatch();
-      if (batch.length > 0 && (await this.#sender.send(batch, this.#stopped.signal)) === "refused") this.backlog.noteGap();
-      this.backlog.acknowledge(batch);
+      await this.#sendBatch();
     } catch (error) {
       if (this.#stopped.signal.aborted) return 0;
       const now = performance.now();

@@ -41,7 +41,7 @@ beforeEach(async () => {
   server = createServer((request, response) => {
     void buffer(request).then((body) => {
       const records = new Message(gunzipSync(body)).messages(1).flatMap((logs) => logs.message(2).messages(2));
-      const lines = records.map((record) => record.message(5).text(1));
+      const lines = records.map((record) => Buffer.concat(record.message(5).bytes(1)).toString());
       const status = answer(lines, request.headers.authorization);
       if (status === 200) taken.push(...lines);
       else refusals++;
@@ -214,4 +214,28 @@ it("splits a long line for syslog between characters", () => {
       '[aether@32473 tenant="bank" application="shop" service="web" release="3" instance="web-r3.0" node="n1" part="1/3"] ',
   );
   expect(messages.map((message) => message.split("] ")[1]).join("")).toBe(text);
+});
+
+it("splits a batch that is too large, and gives up only a line that is too large by itself", async () => {
+  answer = (lines) => (Buffer.byteLength(lines.join("")) > 20_000 ? 413 : 200);
+  const lines = Array.from({ length: 200 }, (_, count) => `${count} ${"語".repeat(200)}`);
+  print("web", lines.toSpliced(190, 0, "語".repeat(10_000)).join("\n"));
+  await startAgent();
+  await expect.poll(() => taken.filter((line) => !line.startsWith("aether:")), patiently).toEqual(lines);
+  expect(shipper?.reports).toMatchObject([{ hasGap: true }]);
+});
+
+it("keeps the lines for a server that finds everything too large", async () => {
+  answer = () => 413;
+  print("web", "one\ntwo");
+  await startAgent();
+  await expect.poll(() => shipper?.reports, patiently).toMatchObject([{ fault: expect.stringContaining("413"), hasGap: false }]);
+  answer = () => 200;
+  await expect.poll(() => taken, patiently).toEqual(["one", "two"]);
+});
+
+it("measures a batch in bytes", async () => {
+  print("web", `${"語".repeat(1_000)}\n`.repeat(1_000));
+  const [portion] = await new Backlog(dataDir, { created: 1, beganAtMs: 0, gapAtMs: null, positions: {} }).nextBatch();
+  expect(portion?.lines).toHaveLength(333);
 });

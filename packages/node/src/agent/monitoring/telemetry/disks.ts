@@ -21,7 +21,7 @@ export const diskSensors = (root: string): readonly Sensor<Disk>[] =>
     parse: (output) => [{ mount: label(path), type: label(type), ...parseBlocks(output) }],
   }));
 
-export function parseMounts(text: string): readonly Mount[] {
+export function parseAllMounts(text: string): readonly Mount[] {
   // A later mount hides an earlier one at the same path.
   const visible = new Map<string, Mount>();
   for (const [, device = "", escaped = "", type = "", source = ""] of text.matchAll(
@@ -33,7 +33,11 @@ export function parseMounts(text: string): readonly Mount[] {
     // The datasets of a pool share its space.
     visible.set(path, { device: type === "zfs" ? source.replace(/\/.*/, "") : device, path, type, source });
   }
-  const stores = [...visible.values()]
+  return [...visible.values()];
+}
+
+export function parseMounts(text: string): readonly Mount[] {
+  const stores = parseAllMounts(text)
     .filter(
       ({ path, type, source }) => path === "/" || withoutDevice.has(type) || (source.startsWith("/dev/") && !images.has(type)),
     )

@@ -8,17 +8,18 @@ import { fillCommand } from "../../workloads/runtime/references.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Job } from "./job.ts";
+import { findPipeFailure, watchPipes } from "./hook-pipes.ts";
 
 const loggedCharsMax = 4_096;
 
-/** `isPrepared`: the `before` hook has run. The `after` hook runs whatever happens, and its failure does not undo the work. */
+/** `isPrepared`: the `before` hook has run without a warning. The `after` hook runs whatever happens, and its failure does not undo the work. */
 export async function betweenHooks(job: Job, work: (isPrepared: boolean) => Promise<void>): Promise<void> {
   const { before, after } = job.order.policy;
   if (hookTask(job) === undefined) return work(false);
   if (after !== undefined) await job.oweHook(true);
   try {
     if (before !== undefined) await runHook(job, "before", before, job.signal);
-    await work(before !== undefined);
+    await work(before !== undefined && job.outcome.hookWarning === undefined);
   } finally {
     if (after !== undefined) await runAfterHook(job);
   }
@@ -42,18 +43,23 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   const task = hookTask(job);
   const { hookTimeoutMs } = job.order.policy;
   job.say({ step: `running the ${name} hook` });
-  const execution = await job
-    .exec(task?.id ?? "", { command: task ? fillCommand(task, command) : command })
-    .catch((error: unknown) => {
-      throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
-    });
+  const filled = task ? fillCommand(task, command) : command;
+  // Only the first hook makes what is backed up.
+  const watched = name === "before" ? watchPipes(filled) : { command: filled, hasUnwatchedPipe: false };
+  const execution = await job.exec(task?.id ?? "", { command: watched.command }).catch((error: unknown) => {
+    throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
+  });
   let printed = "";
   const outputs = [execution.stdout, execution.stderr];
   execution.stdin.end();
   for (const output of outputs)
     output.on("data", (chunk: Buffer) => (printed = (printed + chunk.toString()).slice(-loggedCharsMax)));
-  let hasComplained = false;
-  execution.stderr.once("data", () => (hasComplained = true));
+  let complaints = "";
+  let pipeCode: string | undefined;
+  execution.stderr.on("data", (chunk: Buffer) => {
+    complaints = complaints.slice(-loggedCharsMax) + chunk.toString();
+    pipeCode ??= findPipeFailure(complaints);
+  });
   const late = AbortSignal.timeout(hookTimeoutMs);
   const over = Promise.withResolvers<null>();
   const listener = addAbortListener(AbortSignal.any([late, ...(signal ? [signal] : [])]), () => {
@@ -64,10 +70,14 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   signal?.throwIfAborted();
   await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(200)]);
   const log = job.logFile(task?.id ?? "");
-  // A pipe ends with the code of its last command, so the failure of an earlier one shows only in the standard error.
-  const isSuspect = code !== 0 || hasComplained;
+  const isSuspect = code !== 0 || complaints !== "";
   if (log !== undefined && printed !== "" && isSuspect) appendNote(log, `the ${name} hook printed: ${printed.trimEnd()}`);
+  const where = `its output is in: aether logs ${task?.workload}.${task?.slot}`;
+  if (pipeCode !== undefined)
+    job.outcome.hookWarning = `a command in a pipe of the ${name} hook exited with code ${pipeCode}; ${where}`;
+  else if (watched.hasUnwatchedPipe && complaints !== "")
+    job.outcome.hookWarning = `the ${name} hook wrote to its standard error, and has a pipe that may hide a failure; ${where}`;
   if (code === 0) return;
   const why = late.aborted ? `took more than ${spanText(hookTimeoutMs)}; raise hook_timeout` : `exited with code ${code}`;
-  throw new Error(`the ${name} hook ${why}; its output is in: aether logs ${task?.workload}.${task?.slot}`);
+  throw new Error(`the ${name} hook ${why}; ${where}`);
 }

@@ -1,5 +1,5 @@
 /** Measures the machine and its workloads in the background, so that a bid waits for nothing. */
-import { stat, statfs } from "node:fs/promises";
+import { realpath, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Amounts, Offer } from "@aether/core/internal/workloads/bid/protocol";
@@ -21,6 +21,7 @@ import { parseStat } from "../../monitoring/telemetry/proc.ts";
 import { decimal, unknown } from "../../monitoring/telemetry/reading.ts";
 import { volumesOf } from "../tasks/view.ts";
 import { bytesIn, cpuSupply, diskSupply, memorySupply, readLoad, settleReservation } from "./offer.ts";
+import { parseAllMounts } from "../../monitoring/telemetry/disks.ts";
 
 /**
  * `wait`: how long `usageOf` waits for the sizes of folders. `restMin`: the least pause between two measurements of them.
@@ -230,6 +231,22 @@ function measureUsage(
 /** du fails when a file vanishes under it, and still prints the sizes. */
 export async function measureFolders(folders: readonly string[]): Promise<Map<string, number>> {
   if (folders.length === 0) return new Map();
-  const { stdout: output } = await runToEnd("nice", ["du", "-skx", "--", ...folders], { timeout: 300_000 });
+  const { stdout: output } = await runToEnd("nice", ["du", "-sk", ...(await optionsToSkipMounts(folders)), "--", ...folders], {
+    timeout: 300_000,
+  });
   return new Map([...output.matchAll(/^(\d+)\t(.*)$/gm)].map(([, kib, folder = ""]) => [folder, 1_024 * Number(kib)]));
+}
+
+/** On an overlay, a file has the device of its layer and a folder that of the overlay, so `du -x` would skip every file. */
+async function optionsToSkipMounts(folders: readonly string[]): Promise<readonly string[]> {
+  const mounts = parseAllMounts(textIn("/proc/self/mountinfo")).toSorted((a, b) => b.path.length - a.path.length);
+  const innerMounts: string[] = [];
+  let hasOverlay = false;
+  for (const folder of folders) {
+    const real = join(await realpath(folder).catch(() => folder), "/");
+    hasOverlay ||= mounts.find(({ path }) => real.startsWith(path === "/" ? path : `${path}/`))?.type === "overlay";
+    for (const { path } of mounts) if (path.startsWith(real)) innerMounts.push(join(folder, path.slice(real.length)));
+  }
+  if (!hasOverlay) return ["-x"];
+  return innerMounts.filter((path) => !folders.includes(path)).map((path) => `--exclude=${path.replaceAll(/[*?[]/g, "[$&]")}`);
 }

@@ -5,8 +5,8 @@ const { parentPort, workerData } = process.getBuiltinModule("node:worker_threads
 const { pattern, flags } = workerData as { pattern: string; flags: string };
 const expression = new RegExp(pattern, flags);
 
-parentPort!.on("message", (texts: readonly string[]) => {
-  const matches = texts.map((text) => expression.test(text));
+parentPort!.on("message", (lines: readonly (readonly string[])[]) => {
+  const matches = lines.map((forms) => forms.some((form) => expression.test(form)));
   parentPort!.postMessage(matches, []);
 });
 parentPort!.postMessage("ready", []);

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { isPlainText } from "@aether/core/internal/workloads/logs/search";
+import { isPlainText, searchedForms } from "@aether/core/internal/workloads/logs/search";
 
 /** A batch has about 64 KiB, for which a usual pattern needs less than a millisecond. */
 const batchMsMax = 3_000;
@@ -24,7 +24,8 @@ export async function openMatcher(pattern: string | undefined, ignoresCase: bool
   if (pattern !== undefined && !isPlainText(pattern)) return openThread(pattern, ignoresCase ? "i" : "");
   const fold = (text: string): string => (ignoresCase ? text.toLowerCase() : text);
   const wanted = fold(pattern ?? "");
-  return { filter: async (lines) => lines.filter(({ text }) => fold(text).includes(wanted)), close: async () => undefined };
+  const matches = (text: string): boolean => wanted === "" || searchedForms(text).some((form) => fold(form).includes(wanted));
+  return { filter: async (lines) => lines.filter(({ text }) => matches(text)), close: async () => undefined };
 }
 
 async function openThread(pattern: string, flags: string): Promise<Matcher> {
@@ -37,7 +38,7 @@ async function openThread(pattern: string, flags: string): Promise<Matcher> {
   return {
     async filter(lines) {
       // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has no origin
-      thread.postMessage(lines.map(({ text }) => text));
+      thread.postMessage(lines.map(({ text }) => searchedForms(text)));
       const late = AbortSignal.timeout(batchMsMax);
       const [matches] = (await once(thread, "message", { signal: late }).catch((error: unknown) => {
         throw late.aborted ? new Error("the pattern takes too long; leave out nested repetitions such as (a+)+") : error;

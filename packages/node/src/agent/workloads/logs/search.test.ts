@@ -90,3 +90,9 @@ it("a search that follows gets new instances, and is resumed without a line twic
   expect(textsOf(await collect(search))).toEqual(["six", "seven"]);
   expect(await find({ from: caughtUp?.kind === "caught-up" ? caughtUp.cursors : {} })).toEqual(["six", "seven"]);
 });
+
+it.each(["ERROR: disk", "^ERROR", String.raw`\[1;31m`])("%s finds a coloured line, which keeps its colours", async (grep) => {
+  const line = "\r\u001B[1;31mERROR\u001B[0m: disk";
+  running.print(6, `${line}\n`);
+  expect(await find({ grep })).toEqual([line]);
+});

@@ -4,7 +4,7 @@
  * Invariant: only a tenant that holds a real share of that disk beyond its reservations loses an instance.
  * A disk that others have filled stops nothing. The operators' own workloads count only with their folder volumes, and only in two cases:
  * - They are about to end a member. It exits at its first failed write, and without a quorum nobody could remove the volume.
- * - The volume is using up the last room of other instances' volumes. A database that is alone on its disk may fill it.
+ * - The volume is using up the last room of other instances' volumes or, with `[volumes] protect_disk`, of the host.
  */
 import { stat, statfs } from "node:fs/promises";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
@@ -49,11 +49,18 @@ export class DiskPressure {
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
   readonly #memberFolder: string | undefined;
+  readonly #protectsDisk: () => boolean;
   /** For each of the operators' volumes that is beyond its size on a disk under pressure: the least that it has held since. */
   readonly #baselines = new Map<string, { readonly volume: VolumeAllowance; readonly heldBytes: number }>();
 
   /** `foldersOf`: where a task writes, apart from its volumes. */
-  constructor(dataDir: string, foldersOf: (task: Task) => Promise<readonly string[]>, memberFolder?: string) {
+  constructor(
+    dataDir: string,
+    foldersOf: (task: Task) => Promise<readonly string[]>,
+    memberFolder?: string,
+    protectsDisk = (): boolean => false,
+  ) {
+    this.#protectsDisk = protectsDisk;
     this.#dataDir = dataDir;
     this.#foldersOf = foldersOf;
     this.#memberFolder = memberFolder;
@@ -85,10 +92,10 @@ export class DiskPressure {
       .map(({ task, excessBytes }) => ({ task, why: `${describe("it has", excessBytes)} its reservations` }));
   }
 
-  /** The task of the operators that is using up the room of its neighbours. */
+  /** The task of the operators that is using up the room of its neighbours or its host. */
   async #findRunaway(running: readonly Task[]): Promise<readonly Eviction[]> {
     if (await this.#isMemberInDanger()) return [];
-    const watched = running.filter((task) => task.tenant === null && hasNeighbour(task, running));
+    const watched = running.filter((task) => task.tenant === null && (this.#protectsDisk() || hasNeighbour(task, running)));
     const volumes = watched.flatMap((task) => this.#volumesOf(task));
     // A stopped instance keeps its baseline, so that it is refused until there is room.
     const known = Array.from(this.#baselines.values(), ({ volume }) => volume);
@@ -122,9 +129,9 @@ export class DiskPressure {
     const excesses = await measureExcesses(
       this.#volumesOf(assignment).filter(({ id }) => isLikeTenant || this.#baselines.has(id)),
     );
-    const endangersNeighbour = (excess: VolumeAllowance & Excess) =>
-      this.#isRunaway(excess) && hasNeighbour(assignment, listRunning());
-    const volume = excesses.find((excess) => (isLikeTenant ? excess.share >= share.excess : endangersNeighbour(excess)));
+    const endangersOthers = (excess: VolumeAllowance & Excess) =>
+      this.#isRunaway(excess) && (this.#protectsDisk() || hasNeighbour(assignment, listRunning()));
+    const volume = excesses.find((excess) => (isLikeTenant ? excess.share >= share.excess : endangersOthers(excess)));
     if (volume === undefined) return null;
     return `${describe(`volume ${volume.id} has`, volume.excessBytes)} its size; free room on the node, or raise the size`;
   }

@@ -63,6 +63,8 @@ export class Market {
   copy = () => Promise.resolve({ afterMs: 0, bytes: 1 });
   /** Called after each entry. */
   onEntry = (): void => undefined;
+  /** While it is set, rules get this time, as they do from a log that is ahead of the clock. */
+  logTime: number | undefined;
   /** What nodes report of a placement that is ordered to stop. */
   stopsTo: "stopping" | "stopped" = "stopped";
   /** Laid over the receipts of a placement that is told to run. */
@@ -183,7 +185,7 @@ export class Market {
 
   try(input: Command, actor: Identity = operator): Answer {
     const type = registry.command(input.type);
-    const at = this.clock.now();
+    const at = this.logTime ?? this.clock.now();
     const command = type?.parse(input);
     if (type === undefined || command === undefined || "rejected" in command)
       throw new Error(JSON.stringify([input.type, command]));

@@ -36,6 +36,8 @@ export interface ImageStore {
   readonly saveCommand: string;
   /** A text that has the ids of all images. */
   listIds(): Promise<string>;
+  /** Where the store is, and the size of all its images. */
+  measure(): Promise<{ readonly path: string; readonly bytes: number }>;
   load(archive: string, taskFolder: string, signal: AbortSignal): Promise<string>;
   /** It must prove that the login may read the image, also if the store has it already. */
   pull(reference: string, login: RegistryLogin | null, place: Pick<Task, "folder">, signal: AbortSignal): Promise<string>;

@@ -20,6 +20,12 @@ export const podmanImages: ImageStore = {
   volumesOf: async (id) =>
     Object.keys((JSON.parse(await podman("image", "inspect", "--format={{json .Config.Volumes}}", id)) as object | null) ?? {}),
 
+  async measure() {
+    const bytes = /^Images=(\d+)$/m.exec(await podman("system", "df", "--format={{.Type}}={{.RawSize}}"))?.[1];
+    if (bytes === undefined) throw new Error("this podman does not tell their size");
+    return { path: (await podman("info", "--format={{.Store.GraphRoot}}")).trim(), bytes: Number(bytes) };
+  },
+
   async load(archive, folder, signal) {
     // podman cuts a path at its first colon.
     await rm(join(folder, "image"), { force: true });

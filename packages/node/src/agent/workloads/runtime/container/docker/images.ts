@@ -27,6 +27,11 @@ export const dockerImages: ImageStore = {
   stopSignalOf: async (id) => (await readImageConfig(id)).StopSignal ?? "",
   volumesOf: async (id) => Object.keys((await readImageConfig(id)).Volumes ?? {}),
 
+  async measure() {
+    const { LayersSize = 0 } = await inspect<{ readonly LayersSize?: number }>("/system/df?type=image");
+    return { path: (await inspect<{ readonly DockerRootDir: string }>("/info")).DockerRootDir, bytes: LayersSize };
+  },
+
   async load(archive, _folder, signal) {
     const { tar, written } = (await import("./rewrite-archive.ts")).rewriteArchive(archive);
     const loading = docker("POST", "/images/load?quiet=1", { tar, signal, timeoutMs: pullMsMax }).finally(() => tar.destroy());
