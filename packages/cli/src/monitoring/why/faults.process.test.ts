@@ -1,7 +1,6 @@
 /** Plants faults on a real cluster, side by side, and asks `aether why` once for each (docs/internals/monitoring/why.md#tests). */
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Changes } from "@aether/core/internal/monitoring/changes/shapes";
 import type { Why } from "@aether/core/internal/monitoring/why/shapes";
 import {
@@ -16,6 +15,7 @@ import { expectExit } from "../../testing/expect-exit.ts";
 import { restartDaemon } from "../../testing/restart-daemon.ts";
 import { definitionFaults, nodeFaults, outsideFault, releaseFaults, secretFaults, sourceFaults } from "./testing/faults.ts";
 import { sources, workload, type Fault } from "./testing/faults.ts";
+import { chainIn, plantAndAsk, runFirstFiles } from "./testing/planting.ts";
 import { Scene, victims } from "./testing/scene.ts";
 
 const scene = new Scene();
@@ -61,20 +61,8 @@ async function runEverything(): Promise<void> {
   await sideBySide(Object.entries(secrets), ([path, value]) => scene.setSecret(path, value), 4);
   for (const name of sources) scene.repository(name).commit("Begin", { "app.toml": workload(`of-${name}`) });
   await sideBySide(sources, (name) => scene.aether(`git add ${scene.repository(name).folder} --name ${name} --interval 3s`), 3);
-  for (const [name, text] of faults.flatMap(({ files = {} }) => Object.entries(files))) scene.write(`live/${name}.toml`, text);
-  await scene.aether(`apply ${join(scene.folder, "live")} --yes --detach`);
-  await scene.until("/v1/app-services", /^(?!.*"state":"(?:deploying|empty|degraded)").*"name":"web"/, 120_000);
-  await scene.until("/v1/workloads", /^(?!.*"state":"(?:starting|waiting|degraded|failed)")/);
-  // What has run for less has not shown that it works.
-  await sleep(6_000);
+  await runFirstFiles(scene, faults);
 }
-
-/** The lines of the chain and the command at its end. */
-const chainIn = (answer: string): string =>
-  answer
-    .split("\n")
-    .filter((line, at) => at === 0 || /^(?: {2}(?:because|by|the cause) |undo: )/.test(line))
-    .join("\n");
 
 describe.skipIf(!hasApt || process.getuid?.() !== 0)("aether why", { timeout: 300_000 }, () => {
   beforeAll(async () => {
@@ -91,23 +79,10 @@ describe.skipIf(!hasApt || process.getuid?.() !== 0)("aether why", { timeout: 30
   });
 
   it("names the planted cause in its first answer", async () => {
-    const hits = await Promise.all(
-      faults.map(async ({ title, plant, ask, names }, position) => {
-        // Commands that all start at once would only wait for each other.
-        await sleep(position * 700);
-        const trouble = await plant().then(
-          () => "",
-          (error: Error) => `its symptom did not show: ${error.message}\n`,
-        );
-        const { stdout, stderr } = await operator.run("why", ask);
-        const isHit = trouble === "" && names.test(chainIn(stdout));
-        answers.set(ask, stdout);
-        process.stderr.write(`\n${isHit ? "named" : "MISSED"}: ${title}\n${trouble}$ aether why ${ask}\n${stdout}${stderr}`);
-        return isHit;
-      }),
-    );
-    const planted = hits.slice(0, -1);
-    const named = planted.filter(Boolean).length;
+    const results = await plantAndAsk(scene, faults);
+    for (const { ask, answer } of results) answers.set(ask, answer);
+    const planted = results.slice(0, -1);
+    const named = planted.filter(({ isHit }) => isHit).length;
     process.stderr.write(`\nthe first answer named ${named} of ${planted.length} planted causes\n`);
     expect(planted.length).toBeGreaterThanOrEqual(25);
     expect(named).toBeGreaterThanOrEqual(planted.length - 3);

@@ -98,6 +98,7 @@ const causes: Readonly<Record<string, Rule<string>>> = {
   "network-path-broken": ofNetwork,
   "network-unavailable": ofNetwork,
   "volume-full": ofVolume(fullVolume),
+  "volume-unavailable": ofVolume(absentNode),
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
   "volume-backup-failing": ofVolume(failedJob),
@@ -142,7 +143,7 @@ export function explainFinding(finding: FindingShown, inquiry: Inquiry): Explana
   const [raised] = state === "firing" ? inquiry.history.of(`alert/${id}`, AlertRaised) : [];
   const text = state === "firing" ? `alert ${id} fires: ${summary}` : summary;
   const symptom = link(`alert/${id}`, text, raised?.at === onset ? raised : { at: onset });
-  const remedy = remedies.find(({ command }) => !command.startsWith("aether why "));
+  const remedy = remedies.find(({ arguments: [, verb] }) => verb !== "why");
   const next = remedy && `${remedy.when}: ${remedy.command}`;
   const cause = findCauseOfFinding(finding, inquiry);
   const gravity = finding.effect === "visitors" || finding.effect === "data" ? undefined : "partial";

@@ -148,8 +148,10 @@ export const fullDiskAround =
     if (present !== undefined) return present;
     const reports = inquiry.history.of(nodeTopic(node), agentEvents.AgentReported);
     const warning = reports.find(({ event }) => whyDiskIsFull({ report: event }) !== undefined);
-    const endedAt = reports.findLast(({ index }) => index > (warning?.index ?? Infinity))?.at ?? 0;
-    if (warning === undefined || !moments.some(({ at }) => at >= warning.at - noticedWithinMs && at <= endedAt)) return undefined;
+    // The rows can be newer than the entries that were read. And a node may report a crash only once it has room again.
+    const endedAt = reports.findLast(({ index }) => index > (warning?.index ?? Infinity))?.at ?? inquiry.now;
+    if (warning === undefined || !moments.some(({ at }) => at >= warning.at - noticedWithinMs && at <= endedAt + noticedWithinMs))
+      return undefined;
     const text = `the disk of node ${node} was full: ${whyDiskIsFull({ report: warning.event })}`;
     return fault(link(`agent/${node}`, text, warning), freeSpace);
   };

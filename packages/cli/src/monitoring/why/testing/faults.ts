@@ -1,7 +1,6 @@
 /** The planted faults. Each has things of its own, so that all can be planted side by side. */
 import { once } from "node:events";
 import { renameSync, rmSync } from "node:fs";
-import { get } from "node:http";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,17 +18,17 @@ export interface Fault {
   readonly names: RegExp;
 }
 
-const small = 'cpu = 0.01\ncpu_limit = "none"\nmemory = "64MiB"';
+export const small = 'cpu = 0.01\ncpu_limit = "none"\nmemory = "64MiB"';
 const quickly = 'interval = "1s", grace = "0s", failures = 2';
-const serve = "touch up; exec busybox httpd -f -p $AETHER_HOST:$PORT";
+export const serve = "touch up; exec busybox httpd -f -p $AETHER_HOST:$PORT";
 const idle = "exec sleep 900";
 
 export const workload = (name: string, command = idle, more = ""): string =>
   `name = "${name}"\ncommand = '''${command}'''\n${small}\nrestart = { max_delay = "8s" }\n${more}\n`;
-const service = (name: string, command = serve, more = ""): string => `[[services]]\n${workload(name, command, more)}`;
-const application = (name: string, ...services: readonly string[]): string =>
+export const service = (name: string, command = serve, more = ""): string => `[[services]]\n${workload(name, command, more)}`;
+export const application = (name: string, ...services: readonly string[]): string =>
   `name = "${name}"\n[deployment]\nhealthy_for = "1s"\nhealthy_within = "90s"\n${services.join("")}`;
-const routed = (host: string, more = ""): string => `routes = [{ host = "${host}.example.com"${more} }]`;
+export const routed = (host: string, more = ""): string => `routes = [{ host = "${host}.example.com"${more} }]`;
 
 const crashed = /"restarts":[1-9]/;
 const waits = /"waiting":\{/;
@@ -219,19 +218,12 @@ export function releaseFaults(scene: Scene): readonly Fault[] {
           service("api", `exec ${process.execPath} -e '${server}' `, `${routed("errors")}\nenvironment = { STATUS = "200" }`),
         ),
       },
-      async plant() {
-        const { entrances } = await scene.operator.json<{ entrances: { url: string }[] }>("ingress", "list");
-        const visit = () =>
-          get(entrances[0]?.url ?? "", { headers: { host: "errors.example.com" } }, (answer) => answer.resume());
-        const visitor = setInterval(() => visit().on("error", () => undefined), 500);
-        try {
+      plant: () =>
+        scene.whileVisited("errors.example.com", async () => {
           await scene.until("/v1/app-services/api/series?lastMs=60000", /"requests":\[[^\]]*[1-9]/);
           await scene.edit("errors", '"200"', '"500"');
           await scene.until("/v1/app-services/api/series?lastMs=60000", /"errors":\[[^\]]*[1-9][^\],]*,[^\],]*[1-9]/);
-        } finally {
-          clearInterval(visitor);
-        }
-      },
+        }),
       ask: "errors/api",
       names: /with an error.*release 2 of errors\/api changed environment\.STATUS.*undo: aether app rollback/s,
     },

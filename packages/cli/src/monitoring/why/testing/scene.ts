@@ -1,6 +1,7 @@
 /** A local cluster in which faults are planted: one member whose node runs most things, and an agent in a pool of its own for each victim. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { dirname, join } from "node:path";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
@@ -72,6 +73,15 @@ export class Scene {
         { timeout, interval: 1_000 },
       ),
     );
+  }
+
+  /** A visitor asks for HOST or HOST/PATH twice a second. */
+  async whileVisited(address: string, act: () => Promise<void>): Promise<void> {
+    const { host, pathname: path } = new URL(`http://${address}`);
+    const { entrances } = await this.operator.json<{ entrances: { url: string }[] }>("ingress", "list");
+    const visit = () => get(entrances[0]?.url ?? "", { path, headers: { host } }, (answer) => answer.resume());
+    const visitor = setInterval(() => visit().on("error", () => undefined), 500);
+    await act().finally(() => clearInterval(visitor));
   }
 
   /** The agent, and all that runs there. */
