@@ -70,22 +70,35 @@ export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traf
   if (gravity[judgement.verdict] === 0) return judgement;
   const { requests, errors, sharedErrors = 0 } = candidateTraffic;
   const shared = Math.min(sharedErrors, errors, requests);
+  // The stable side has the shared errors too, and they must not raise what is tolerated of the candidate's own.
+  const sharedOfStable = Math.min(stableTraffic.errors, Math.round((stableTraffic.requests * shared) / Math.max(1, requests)));
   const remainders = [
     {
       without: `${shared} errors that both releases share`,
-      traffic: { ...candidateTraffic, requests: requests - shared, errors: errors - shared },
+      stable: withoutErrors(stableTraffic, sharedOfStable),
+      candidate: withoutErrors(candidateTraffic, shared),
     },
-    ...withoutEachClient(candidateTraffic, stableTraffic).map((traffic) => ({ without: "one client's requests", traffic })),
+    ...withoutEachClient(candidateTraffic, stableTraffic).map((candidate) => ({
+      without: "one client's requests",
+      stable: stableTraffic,
+      candidate,
+    })),
   ];
   let { verdict, why } = judgement;
-  for (const { without, traffic } of remainders) {
-    const milder = compareSides(stableTraffic, traffic, limits);
+  for (const { without, stable, candidate } of remainders) {
+    const milder = compareSides(stable, candidate, limits);
     if (gravity[milder.verdict] >= gravity[verdict]) continue;
     verdict = milder.verdict;
     why = `${milder.why}, not counting ${without}`;
   }
   return { ...judgement, verdict, why };
 }
+
+const withoutErrors = (traffic: Traffic, count: number): Traffic => ({
+  ...traffic,
+  requests: traffic.requests - count,
+  errors: traffic.errors - count,
+});
 
 /**
  * The first verdict that applies wins:

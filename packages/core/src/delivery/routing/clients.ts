@@ -35,7 +35,7 @@ export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic)
 export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[]): boolean {
   const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= share * requests;
   const { clients = [], failedPaths = [] } = traffic;
-  const isOneClient = clients.filter(({ errors }) => errors > 0).length === 1;
+  const isOneClient = clients.some(({ errors }) => errors >= traffic.errors);
   const isFrontPage = (path: string): boolean => path === "/" || routePaths.includes(path.replace(/\/$/, ""));
   if (isOneClient && failedPaths.length === 1 && !failedPaths.some(isFrontPage)) return false;
   return fails(traffic) && withoutEachClient(traffic).every(fails);

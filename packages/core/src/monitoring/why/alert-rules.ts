@@ -22,7 +22,7 @@ import { alertRuleTable } from "../alert-rule/rules.ts";
 import { because, firstOf, isMild, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
 import { explainSecretChange, listSecretChanges } from "./needs.ts";
 import { findCause } from "./suspects.ts";
-import { absenceRules, explainNetwork, fullDisk, silent, warned } from "./node-rules.ts";
+import { absenceRules, explainNetwork, explainNode, fullDisk, silent, warned } from "./node-rules.ts";
 import { stoppedOperation } from "./operation-rules.ts";
 import { explainCertificate, failingEntrance, noEntrance } from "./route-rules.ts";
 import { explainService, explainTakenBack } from "./service-rules.ts";
@@ -98,7 +98,6 @@ const causes: Readonly<Record<string, Rule<string>>> = {
   "network-path-broken": ofNetwork,
   "network-unavailable": ofNetwork,
   "volume-full": ofVolume(fullVolume),
-  "volume-unavailable": ofVolume(absentNode),
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
   "volume-backup-failing": ofVolume(failedJob),
@@ -163,6 +162,9 @@ function findCauseOfFinding(finding: FindingShown, inquiry: Inquiry): Explanatio
   const isOfService = thing?.noun === routings.name || thing?.noun === services.name;
   const failure = isOfService ? inquiry.explainWork(subject) : undefined;
   if (failure !== undefined && !isMild(failure)) return failure;
+  const isOfOtherNode = origin.startsWith("node/") && origin !== `node/${subject}`;
+  const absence = isOfOtherNode ? explainNode(origin.slice("node/".length), inquiry, absenceRules) : undefined;
+  if (absence !== undefined) return absence;
   const things = [...(thing === null ? [] : [`${thing.noun}/${thing.id}`]), ...limitsOf(finding)];
   return findCause(things, { at: onset ?? now, workedUntil: (onset ?? now) - noticedWithinMs }, [], inquiry);
 }

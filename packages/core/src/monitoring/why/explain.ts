@@ -107,12 +107,12 @@ const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): reado
     .filter(({ state, rule }) => state === "firing" || !rulesOfStarts.has(rule))
     .map((finding) => explainFinding(finding, inquiry));
 
-/** A program can give wrong answers with every check passing, and whoever asks may have seen one. */
+/** A program can give wrong answers with every check passing, and whoever asks may have seen one. The suspicion is too weak for an undo. */
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
   const suspect = findCause(things, { at: inquiry.now, workedUntil: 0 }, [], inquiry);
   if (suspect === undefined) return undefined;
   const chain = suspect.links.map(({ relation, text }) => `${relation} ${text}`).join(", ");
-  return `if it misbehaves all the same, that is ${chain}${suspect.undo === undefined ? "" : `; to undo that: ${suspect.undo}`}`;
+  return `if it misbehaves all the same, that is ${chain}`;
 }
 
 /** Of mild findings the newest comes first: a release that was taken back last week is not what the person is asking about. */

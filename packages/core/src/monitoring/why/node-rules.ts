@@ -3,6 +3,7 @@ import * as agentEvents from "../../cluster/agent/events.ts";
 import { diskFull, whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import * as memberEvents from "../../cluster/member/events.ts";
+import { recoveryRemedy } from "../../cluster/member/recovery-remedy.ts";
 import { members } from "../../cluster/member/state.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { EntranceReported } from "../../delivery/ingress/events.ts";
@@ -15,7 +16,6 @@ import { networkNodes, routerOf } from "../../network/node/state.ts";
 import { brokenPathsOf } from "../../network/status/status.ts";
 import { formatBrokenPath } from "../../network/status/wording.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
-import { findingsOf } from "../finding/list.ts";
 import { askOperator, because, change, fault, firstOf, isTenant, link, startOfStreak } from "./chain.ts";
 import type { Explanation, Inquiry, Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
@@ -56,6 +56,8 @@ const fencedByPerson: Rule<string> = (node, inquiry) => {
   const fence = inquiry.world.get(fences, node)?.row;
   if (fence?.cause !== "operator" || !isFencedOff(inquiry.world, node)) return undefined;
   const { requested } = fence;
+  // Whoever fences a node that is silent already has not caused its failure.
+  if ((silent(node, inquiry)?.links[0]?.index ?? Infinity) < requested.index) return undefined;
   const last = link(`fence/${node}`, `node ${node} was fenced${quotedReason(fence.because)}`, requested);
   const undo = fence.state === "proven" ? `aether node power ${node} on` : `aether fence cancel ${node} --reason TEXT`;
   return change(inquiry, last, { ...requested, actor: { name: requested.by } }, undo);
@@ -86,8 +88,7 @@ export const silent: Rule<string> = (node, inquiry) => {
     return because(silence, change(inquiry, order, power, `aether node power ${node} on`));
   }
   const text = `${silence.text}: its daemon, its host or its network has failed, and the log does not show which`;
-  const findings = findingsOf(world, inquiry.conditions, { noun: agents.name, id: node }, inquiry.now);
-  const remedy = findings.find(({ rule }) => rule === "node-lost")?.remedies[0];
+  const remedy = contact === "lost" ? recoveryRemedy(world, node) : undefined;
   return fault(
     { ...silence, text },
     remedy ? `${remedy.when}: ${remedy.command}` : `check the host; then: aether node logs ${node}`,

@@ -1,0 +1,32 @@
+/** What a verdict leaves out. The proxies' counts are tested in node/src/agent/delivery/ingress/clients.process.test.ts. */
+import { expect, it } from "vitest";
+import { addTraffic, noTraffic } from "../routing/counters.ts";
+import { latencyBucket } from "../routing/latency.ts";
+import type { ClientTraffic, Traffic } from "../routing/traffic-shape.ts";
+import { evaluateCandidate } from "./canary-analysis.ts";
+
+const limits = { minRequests: 50, maxErrorRate: 100, maxLatencyMs: null, split: 5_000 };
+const taking = (ms: number) => noTraffic.latency.with(latencyBucket(ms), 1_000);
+const served: ClientTraffic = { requests: 1_000, errors: 0, latency: taking(4), hung: 0 };
+
+const trafficOf = (...clients: readonly ClientTraffic[]): Traffic =>
+  clients.reduce<Traffic>((sum, { hung, ...counts }) => addTraffic(sum, { ...noTraffic, ...counts, unanswered: hung }), {
+    ...noTraffic,
+    clients,
+  });
+
+it.each([
+  ["failed", { errors: 100 }],
+  ["slow", { latency: taking(900) }],
+  ["hanging", { hung: 100 }],
+])("%s requests count from two clients on, or from the only one", (_kind, fault) => {
+  const bad = { ...served, ...fault };
+  expect(evaluateCandidate(trafficOf(served, served), trafficOf(bad, served), limits).verdict).toBe("fine");
+  expect(evaluateCandidate(trafficOf(served, served), trafficOf(bad, bad), limits).verdict).toBe("worse");
+  expect(evaluateCandidate(trafficOf(served), trafficOf(bad), limits).verdict).toBe("worse");
+});
+
+it("shared errors do not hide the candidate's own", () => {
+  const candidate = { ...trafficOf({ ...served, errors: 280 }), sharedErrors: 100 };
+  expect(evaluateCandidate(trafficOf({ ...served, errors: 100 }), candidate, limits).verdict).toBe("worse");
+});
