@@ -22,6 +22,7 @@ import { memory } from "../workloads/scheduler/testing/market.ts";
 import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
 import { locateGroup } from "@aether/core/internal/storage/claim/application-volumes";
 import { SuccessorChosen } from "@aether/core/internal/workloads/successor/events";
+import { withNames } from "@aether/core/internal/monitoring/finding/named-finding";
 
 const id = "shop._app.uploads";
 const backup = '[volumes.backup]\nrepository = "/backups"\npassword = "${secrets:restic}"\n';
@@ -540,4 +541,11 @@ it("one service backs up several volumes whose policies differ only in what they
 
 it("health names an application's volume that has no backup", async () => {
   expect(findVolumesWithoutBackup((await deployed()).world)).toBe("volumes without a backup: shop/uploads");
+});
+
+it("a finding calls an application's volume by its full name", async () => {
+  const { world } = await deployed();
+  const { id } = [...world.all(volumes)].find(({ row }) => row.shortName === "uploads")!;
+  const finding = { summary: `volume ${id} is full`, next: { when: "", command: "" } };
+  expect(withNames(world, "volume", id, finding).summary).toBe("volume shop/uploads is full");
 });

@@ -28,7 +28,11 @@ export const routeClosed: Condition<RoutingRow> = {
   severity: "critical",
   effect: "visitors",
   forMs: 15_000,
-  check: (row, _name, world) => findClosedRoute(world, row),
+  check(row, name, world) {
+    const closure = findClosedRoute(world, row);
+    // The first mention of a subject becomes its full name, and a host may begin with the same word.
+    return closure && { ...closure, summary: `${name}: ${closure.summary}` };
+  },
 };
 
 /** Null also while an entrance has just been opened, and has not reported. */
