@@ -545,7 +545,6 @@ it("health names an application's volume that has no backup", async () => {
 
 it("a finding calls an application's volume by its full name", async () => {
   const { world } = await deployed();
-  const { id } = [...world.all(volumes)].find(({ row }) => row.shortName === "uploads")!;
   const finding = { summary: `volume ${id} is full`, next: { when: "", command: "" } };
   expect(withNames(world, "volume", id, finding).summary).toBe("volume shop/uploads is full");
 });

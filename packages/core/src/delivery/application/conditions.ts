@@ -6,10 +6,11 @@ import { isActive, isUnready, placements, type Placement } from "../../workloads
 import { workloads } from "../../workloads/workload/state.ts";
 import { routings } from "../routing/state.ts";
 import { findOutage } from "./outage.ts";
-import type { ServiceRow } from "./state.ts";
+import { services, type ServiceRow } from "./state.ts";
 
 /** For so long after its start, an instance may fail its checks. */
 const startMs = 60_000;
+const afterCrashMs = 10_000;
 
 export const serviceDown: Condition<ServiceRow> = {
   name: "service-down",
@@ -18,16 +19,19 @@ export const serviceDown: Condition<ServiceRow> = {
   effect: "visitors",
   forMs: 20_000,
   recheckMs: 5_000,
+  cost: (world, id) => 1 + (world.get(services, id)?.row.total ?? 0) / 5,
   trace: traceWork,
   check(row, id, world, now) {
     // A first release has its deployment to report on it.
-    if (row.stable === null || !isDown(world, id) || world.get(routings, id)?.row.maintenance !== undefined) return null;
-    const outage = findOutage(world, id, now);
-    if (outage === undefined) return null;
+    if (row.stable === null || world.get(routings, id)?.row.maintenance !== undefined) return null;
     const active = world
       .by(workloads, "service", id)
       .flatMap((release) => world.by(placements, "workload", release.id))
       .filter((placement) => isActive(placement.row));
+    // An instance in a crash loop is ready for moments, which must not end the finding.
+    if (!isDown(world, id)) return active.length > 0 && active.every((each) => hasJustCrashed(each, now)) ? "unknown" : null;
+    const outage = findOutage(world, id, now);
+    if (outage === undefined) return null;
     // An instance that stays runs on without the cluster, and its node has its own alert.
     if (active.some((each) => each.row.stay === true && placementPresence(world, each.row) === "lost")) return null;
     const isStarting = outage.outlook === "starting";
@@ -40,3 +44,6 @@ export const serviceDown: Condition<ServiceRow> = {
 };
 
 const hasFailedToStart = ({ row }: Placement, now: number): boolean => isUnready(row) && now - row.since > startMs;
+
+const hasJustCrashed = ({ row }: Placement, now: number): boolean =>
+  (row.report?.state.restarts ?? 0) > 0 && Math.abs(now - row.since) < afterCrashMs;

@@ -39,17 +39,23 @@ export class TrafficEvaluator extends RuleEvaluator {
   protected readonly isLasting = false;
   /** By service, the newest round first. */
   readonly #windows = new Map<string, readonly Counted[]>();
+  #firstRoundAt: number | undefined;
 
   take(round: TrafficRound, now: number, clusterNow: number): void {
     for (const service of [...this.#windows.keys(), ...this.firingSubjects()]) if (this.isGone(service)) this.#forget(service);
-    for (const [service, traffic] of round) {
+    this.#firstRoundAt ??= now;
+    const hasWatchedLong = now - this.#firstRoundAt > windowMsMax;
+    for (const [service, reading] of round) {
       const row = this.world.get(routings, service)?.row;
       if (row === undefined || this.isGone(service) || !this.covers(service)) continue;
+      const traffic = withHangsAsErrors(reading);
       const window = this.#advance(service, { at: now, revision: row.revision, traffic });
       const sum = window.reduce((total, counted) => addTraffic(total, counted.traffic), noTraffic);
       const hasEvidence = traffic.requests > 0 && sum.requests >= requestsMin;
+      // A member that has just started has not seen the requests that raised the alert.
+      const isQuiet = sum.requests < requestsMin && sum.errors === 0 && (hasWatchedLong || this.streaks.has(service));
       if (hasEvidence) this.see(service, this.#breach(service, row, sum, clusterNow), now);
-      else if (window.length === 0 || (sum.requests < requestsMin && sum.errors === 0)) this.see(service, null, now);
+      else if (isQuiet) this.see(service, null, now);
     }
   }
 
@@ -106,6 +112,13 @@ export class TrafficEvaluator extends RuleEvaluator {
     });
     return { level: isCritical && !isPlanned ? 2 : 1, finding };
   }
+}
+
+/** A visitor who gives up is no error. But a service that answers nothing, while several visitors give up, fails them all. */
+function withHangsAsErrors(traffic: Traffic): Traffic {
+  const { requests, unanswered = 0, clients = [] } = traffic;
+  if (requests > 0 || clients.filter(({ hung }) => hung > 0).length < 2) return traffic;
+  return { ...noTraffic, requests: unanswered, errors: unanswered };
 }
 
 /** The entrances count in buckets, so this is the lower bound of the percentile's bucket, with the slowest client left out. */

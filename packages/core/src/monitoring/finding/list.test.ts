@@ -60,6 +60,9 @@ it("a finding is pending at first, and then keeps its onset and its cause in its
   bench.wait(minutes(2));
   explain();
   expect(ofNode()).toMatchObject([{ state: "firing", cause: null }]);
+  bench.rule("node-lost", { enabled: false });
+  bench.pass();
+  expect(ofNode()).toEqual([]);
 });
 
 it("a cluster that is not finalized stores only what members of 0.7.0 know", () => {

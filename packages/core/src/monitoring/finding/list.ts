@@ -2,10 +2,10 @@
 import type { Identity } from "../../kernel/event.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import type { Statement } from "../alert/events.ts";
-import { alertId, ruleOf } from "../alert/names.ts";
+import { alertId, matches } from "../alert/names.ts";
 import { showAlert, showStatementDetail } from "../alert/show.ts";
-import { firingAlerts, type Alert } from "../alert/state.ts";
-import type { Conditions } from "../alert-rule/rules.ts";
+import { alerts, firingAlerts, type Alert } from "../alert/state.ts";
+import { alertRuleTable, type Conditions } from "../alert-rule/rules.ts";
 import { checkCondition } from "./named-finding.ts";
 import { orderByEffect } from "./order.ts";
 import type { FindingShown } from "./shapes.ts";
@@ -27,12 +27,13 @@ export function findingsOf(world: World, conditions: Conditions, thing: Thing, n
   const own = [...conditions.values()].filter(
     (each) => each.noun === thing.noun || ("alsoOf" in each && each.alsoOf === thing.noun),
   );
-  const isOwn = ({ id, row }: Alert): boolean =>
-    id === alertId(ruleOf(id), thing.id) && (row.noun === thing.noun || own.some(({ name }) => name === ruleOf(id)));
-  const firing = firingAlerts(world).filter(isOwn).map(showFinding);
+  const nouns = new Set([thing.noun, ...own.map(({ noun }) => noun)]);
+  const firing = [...nouns].flatMap((noun) => world.by(alerts, "thing", `${noun}/${thing.id}`)).map(showFinding);
   const subject = world.get(byName(thing.noun), thing.id);
   const pending = own.flatMap((condition) => {
     if (subject === undefined || !("check" in condition) || firing.some(({ rule }) => rule === condition.name)) return [];
+    const { enabled = true, subjects = "*" } = world.get(alertRuleTable, condition.name)?.row ?? {};
+    if (!enabled || !matches(subjects, thing.id)) return [];
     const found = checkCondition(world, condition, subject, now);
     if (found === null || found === "unknown") return [];
     return showPending(condition.name, thing, statementFrom(found, found.severity ?? condition.severity));

@@ -114,6 +114,29 @@ describe("requests", () => {
     expect(site.findings).toEqual([]);
   });
 
+  it("that hang count once a second visitor gives up", async () => {
+    const site = await serving();
+    const hanging = (...counts: number[]) => ({
+      ...noTraffic,
+      unanswered: 10,
+      clients: counts.map((hung) => ({ ...noTraffic, hung })),
+    });
+    await site.visit(4, hanging(10, 0));
+    expect(site.findings).toEqual([]);
+    await site.visit(3, hanging(5, 5));
+    expect(site.findings).toEqual(["route-failing:web critical"]);
+  });
+
+  it("that a new evaluator has not seen keep their alert for five quiet minutes", async () => {
+    const site = await serving();
+    await site.visit(3, failing);
+    await site.order("SetAlertRule", "route-failing", { settings: { band: 10 } });
+    await site.visit(29);
+    expect(site.findings).toEqual(["route-failing:web critical"]);
+    await site.visit(3);
+    expect(site.findings).toEqual([]);
+  });
+
   it.each([
     ["the only visitor, who repeats a broken URL", 12, [client(0, 50, { errors: 50, path: "/order/abc" })]],
     ["one visitor among others who are served", 12, [client(0, 500, { errors: 500 }), client(1, 10)]],
@@ -236,5 +259,16 @@ it("a service whose instances all fail their checks is down, and one that is sto
   expect(site.findings).toEqual(["service-down:web critical"]);
   await site.order("ScaleService", "web", { total: 0, floor: 0, cause: "" });
   await site.pass(5_000);
+  expect(site.findings).toEqual([]);
+});
+
+it("a service in a crash loop stays down through its moments of readiness", async () => {
+  const site = await serving();
+  site.reportOf = () => ({ phase: "restarting", restarts: 5 });
+  await site.pass(30_000);
+  site.reportOf = () => ({ restarts: 6 });
+  await site.pass(5_000);
+  expect(site.findings).toEqual(["service-down:web critical"]);
+  await site.pass(15_000);
   expect(site.findings).toEqual([]);
 });
