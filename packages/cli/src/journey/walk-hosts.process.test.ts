@@ -9,5 +9,5 @@ import { openHostsSite, walkObstacle } from "./testing/walk/site.ts";
 const obstacle = walkObstacle() ?? notesObstacle() ?? labObstacle();
 
 it.skipIf(obstacle !== null)("the walk on hosts finds no fault", { timeout: 1_500_000 }, (context) =>
-  expectCleanEpisode(context, () => openHostsSite(builtCommand), { seed: 3, length: 4 }),
+  expectCleanEpisode(context, () => openHostsSite(builtCommand), "containers"),
 );

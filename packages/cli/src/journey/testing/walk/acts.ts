@@ -1,15 +1,16 @@
 /** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
 import { volumeOf } from "./blueprint.ts";
+import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
+import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
 import * as expected from "./model.ts";
-import type { Application, Model, Store } from "./model.ts";
+import { type Application, type Model, type Store, isDeployed, isSettled } from "./model.ts";
 import { interrupted, overlapping, type Move } from "./move.ts";
+import { plantedFaults } from "./planted-faults.ts";
 import * as operator from "./procedures.ts";
+import { killAsRehearsed } from "./rehearsal.ts";
 import { membersMax } from "./site.ts";
 
 const always = (): boolean => true;
-const isDeployed = ({ presence }: Application): boolean => presence === "deployed";
-/** No deployment waits. */
-const isSettled = (application: Application): boolean => isDeployed(application) && !application.isReleaseQueued;
 const isWebUp = (application: Application): boolean => expected.shouldServe(application, "web");
 const isAllSettled = (model: Model): boolean => expected.listDeployed(model).every(isSettled);
 const forgetReplaced = (_: Application, model: Model): void => expected.forgetReplaced(model);
@@ -39,6 +40,15 @@ const stop = (what: "worker" | "database" | "all"): Move => ({
   },
 });
 
+const start: Move = {
+  when: (application) => isDeployed(application) && application.stopped !== "nothing",
+  expect(application) {
+    application.stopped = "nothing";
+    application.isReleaseQueued = false;
+  },
+  run: ({ aether, name }) => aether(`app start ${name}`),
+};
+
 const changeSecret: Move = {
   when: isDeployed,
   expect: (application, { period }) => expected.change(application, { key: period }),
@@ -59,42 +69,6 @@ const rename = (setting: "name" | "databaseName", prefix: string): Move => ({
       `app rename ${setting === "name" ? name : `${name}/${before.settings.databaseName}`} ${after.settings[setting]}`,
     );
   },
-});
-
-const backUpVolume = (store: Store): Move => ({
-  when: isDeployed,
-  worksWhile: ["drained"],
-  expect(application, { period }) {
-    application.newestBackups = { ...application.newestBackups, [store]: expected.cutDuring(application.data[store], period) };
-  },
-  run: ({ aether, before }) => aether(`volume backup create ${volumeOf(before, store)}`),
-});
-
-const restoreVolume = (store: Store, flags = ""): Move => ({
-  when: (application) => isSettled(application) && store in application.newestBackups,
-  expect: (application, model) => expected.restore(application, { [store]: application.newestBackups[store] }, model),
-  run: ({ aether, before }) => aether(`volume restore ${volumeOf(before, store)} --yes${flags}`),
-});
-
-const backUpApplication: Move = {
-  when: isDeployed,
-  worksWhile: ["drained"],
-  expect: expected.backUp,
-  run: ({ aether, name, model }) =>
-    aether(`app backup create ${name}`, { keep: { field: "id", variable: `backup${model.period}` } }),
-};
-
-/** `index` counts as in `Array.at`. */
-const restoreApplication = (index: number): Move => ({
-  when: (application) => isSettled(application) && application.backups.at(index) !== undefined,
-  expect(application, model) {
-    const backup = application.backups.at(index)!;
-    backup.isProven = true;
-    expected.restore(application, backup.data, model);
-    if (backup.hasReports !== application.hasReports) application.replaced = {};
-    application.hasReports ||= backup.hasReports;
-  },
-  run: (scene) => operator.restoreApplication(scene, scene.before, scene.before.backups.at(index)!),
 });
 
 const restoreCluster = (index: number): Move => ({
@@ -132,7 +106,7 @@ const killNode = (store: Store): Move => ({
   when: (_, { away }) => away === "none",
   disturbsAll: true,
   expect: (_, model) => (model.away = "dead"),
-  run: async ({ nodes, before }) => nodes.kill(await nodes.findHome(volumeOf(before, store))),
+  run: async (scene) => killAsRehearsed(scene, await scene.nodes.findHome(volumeOf(scene.before, store))),
 });
 
 const addNode: Move = {
@@ -148,6 +122,23 @@ function isBackedUp(application: Application): boolean {
   const newest = application.backups.at(-1);
   return application.presence === "absent" || (isSettled(application) && newest?.hasReports === application.hasReports);
 }
+
+const replaceDeadNode = (giveUp: (node: string) => string): Move => ({
+  when: (application, model) => model.away === "dead" && addNode.when(application, model) && model.applications.every(isBackedUp),
+  worksWhile: ["dead"],
+  disturbsAll: true,
+  expect(_, model) {
+    model.away = "none";
+    model.lostHosts += 1;
+    for (const application of expected.listDeployed(model)) {
+      expected.restore(application, application.backups.at(-1)!.data, model);
+      application.snapshot = null;
+      application.wholeSnapshot = null;
+    }
+    expected.forgetReplaced(model);
+  },
+  run: (scene) => operator.replaceDeadNode(scene, giveUp),
+});
 
 export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   create: {
@@ -194,13 +185,15 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   scale: { web: scale },
   stop: { all: stop("all"), worker: stop("worker"), database: stop("database") },
   start: {
-    all: {
-      when: (application) => isDeployed(application) && application.stopped !== "nothing",
-      expect(application) {
-        application.stopped = "nothing";
-        application.isReleaseQueued = false;
+    all: start,
+    instance: {
+      ...start,
+      when: (application) => isDeployed(application) && application.stopped === "all",
+      async run({ aether, name, before }) {
+        await aether(`app start ${name}/${before.settings.databaseName} --detach`);
+        await aether(`workload start ${name}/web.0`);
+        await aether(`app start ${name}`);
       },
-      run: ({ aether, name }) => aether(`app start ${name}`),
     },
   },
   restart: {
@@ -213,11 +206,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   "run-job": {
     nightly: {
       when: (application) => isDeployed(application) && application.stopped !== "all",
-      expect(application) {
-        // The job's new volume has no replaced data, which an undo of the whole application needs.
-        if (!application.hasReports) application.replaced = {};
-        application.hasReports = true;
-      },
+      expect: (application) => (application.hasReports = true),
       run: ({ aether, name }) => aether(`workload restart ${name}/nightly`),
     },
   },
@@ -231,6 +220,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       },
       run: (scene) => operator.create(scene, scene.model.applications[2]),
     },
+    fill: fillStage(fillStageAndUndo),
+    "fill-elsewhere": { ...fillStage(fillStageElsewhere), isSlow: true },
     purge: {
       when: (_, model) => model.applications[2].presence !== "absent",
       expect: (_, model) => expected.purge(model.applications[2], model),
@@ -266,42 +257,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       run: operator.leaveGit,
     },
   },
-  "back-up-volume": {
-    postgres: backUpVolume("postgres"),
-    sqlite: backUpVolume("sqlite"),
-    snapshot: {
-      when: isDeployed,
-      worksWhile: ["drained"],
-      expect: (application, { period }) =>
-        (application.snapshot = { period, content: expected.cutDuring(application.data.uploads, period) }),
-      run: ({ aether, before, model }) => aether(`volume snapshot ${volumeOf(before, "uploads")} --name step${model.period}`),
-    },
-  },
-  "restore-volume": {
-    postgres: restoreVolume("postgres"),
-    uploads: restoreVolume("uploads"),
-    file: restoreVolume("sqlite", " --path rows.db"),
-    snapshot: {
-      when: (application) => isSettled(application) && application.snapshot !== null,
-      expect: (application, model) => expected.restore(application, { uploads: application.snapshot!.content }, model),
-      run: ({ aether, before }) =>
-        aether(`volume restore ${volumeOf(before, "uploads")} --snapshot step${before.snapshot?.period} --yes`),
-    },
-  },
-  "back-up-app": { all: backUpApplication },
-  "restore-app": { newest: restoreApplication(-1), older: restoreApplication(-2) },
-  undo: {
-    restore: {
-      when: (application) => isSettled(application) && Object.keys(application.replaced).length > 0,
-      expect: (application, model) => expected.restore(application, application.replaced, model),
-      run({ aether, name, before }) {
-        const [store, another] = expected.stores.filter((each) => each in before.replaced);
-        return aether(
-          `${another === undefined ? `volume restore ${volumeOf(before, store!)}` : `app restore ${name}`} --undo --yes`,
-        );
-      },
-    },
-  },
+  ...dataActs,
   "back-up-cluster": {
     now: {
       when: (_, model) => isAllSettled(model),
@@ -317,6 +273,9 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       worksWhile: anyAbsence,
       run: ({ aether }) => aether("backup drill"),
     },
+    application: { when: (application) => isDeployed(application) && application.backups.length > 0, run: verifyApplication },
+    volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
+    ...plantedFaults,
   },
   migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },
   drain: { database: drain("postgres"), worker: drain("uploads") },
@@ -336,22 +295,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   },
   "replace-node": {
     living: { when: addNode.when, disturbsAll: true, expect: forgetReplaced, run: operator.replaceNode },
-    dead: {
-      when: (application, model) =>
-        model.away === "dead" && addNode.when(application, model) && model.applications.every(isBackedUp),
-      worksWhile: ["dead"],
-      disturbsAll: true,
-      expect(_, model) {
-        model.away = "none";
-        model.lostHosts += 1;
-        for (const application of expected.listDeployed(model)) {
-          expected.restore(application, application.backups.at(-1)!.data, model);
-          application.snapshot = null;
-        }
-        expected.forgetReplaced(model);
-      },
-      run: operator.replaceDeadNode,
-    },
+    dead: replaceDeadNode((node) => `fence confirm ${node} --reason unplugged`),
+    recovered: replaceDeadNode((node) => `node recover ${node} --yes`),
   },
   "kill-leader": { member: killLeader },
   interrupt: {

@@ -15,7 +15,7 @@ import {
   type Service,
   type Store,
 } from "./model.ts";
-import type { Nodes } from "./nodes.ts";
+import { type Nodes, pollMs } from "./nodes.ts";
 import type { Site } from "./site.ts";
 import type { Step } from "./steps.ts";
 import type { Terminal } from "./terminal.ts";
@@ -70,7 +70,7 @@ export class Checks {
         if (isCalm && visit.outcome === "failed" && application !== model.applications[step.slot])
           throw new Fault(`${service} of another application fails a request`, visit.text);
       }
-      await sleep(200);
+      await sleep(200, undefined, { signal }).catch(() => undefined);
     }
   }
 
@@ -104,7 +104,7 @@ export class Checks {
 
   /** No deployment is left over, and web has its instances. */
   settled(model: Model): Promise<void> {
-    return eventually(patienceMs, 700, async () => {
+    return eventually(patienceMs, pollMs, async () => {
       type Shown = { fullName: string; application: string; state: string; ready: number };
       const { services } = await this.#nodes.get<{ services: Shown[] }>("app-services");
       for (const application of listDeployed(model).filter(({ isReleaseQueued }) => !isReleaseQueued)) {
@@ -119,7 +119,7 @@ export class Checks {
   }
 
   async #expectServed({ application, service }: Target, model: Model, node: string): Promise<void> {
-    const visit = await eventually(model.away === "dead" ? failoverMs : patienceMs, 400, async () => {
+    const visit = await eventually(model.away === "dead" ? failoverMs : patienceMs, pollMs, async () => {
       const attempt = await this.#visitor.visit(application.owner, service, model.period, node);
       if (attempt.outcome !== "served") throw new Fault(describeOutage(service, attempt), attempt.text);
       // Another application's answer is a fault at once, so the visitor does not wait for a better one.
@@ -143,17 +143,19 @@ export class Checks {
   }
 
   #expectSilent({ application, service }: Target, model: Model): Promise<void> {
-    return eventually(patienceMs, 400, async () => {
+    return eventually(patienceMs, pollMs, async () => {
       const visit = await this.#visitor.visit(application.owner, service, model.period);
       if (visit.outcome === "served") throw new Fault(`${service} serves, and should be stopped or removed`, visit.text);
     });
   }
 
   /** `aether health` prints this verdict. */
-  #health({ away }: Model): Promise<void> {
-    return eventually(patienceMs, 1_500, async () => {
+  #health({ away, applications }: Model): Promise<void> {
+    // Without its database, web answers with errors.
+    const rightAlarm = applications.some(({ stopped }) => stopped === "database") ? "route-failing" : undefined;
+    return eventually(patienceMs, pollMs, async () => {
       const { reasons } = await this.#nodes.get<{ reasons: { rule: string; severity: string; summary: string }[] }>("verdict");
-      const relevant = reasons.filter(({ rule }) => !loadRules.test(rule));
+      const relevant = reasons.filter(({ rule }) => !loadRules.test(rule) && rule !== rightAlarm);
       if (away === "dead" && relevant.length === 0) throw new Fault("health misses a dead node", "");
       const alarm = relevant.find(({ rule, severity }) => severity === "critical" || /^(workload|member|node)-/.test(rule));
       if (away === "none" && alarm !== undefined)
@@ -198,7 +200,7 @@ export class Checks {
     }
     if (!stores.every((store) => store in replaced)) return;
     // A node that has just returned must first report the data that it has set aside.
-    await eventually(patienceMs, 700, async () => {
+    await eventually(patienceMs, pollMs, async () => {
       const { undo } = await this.#nodes.get<BackupList>(`applications/${settings.name}/backups`);
       if (undo === null)
         throw new Fault(

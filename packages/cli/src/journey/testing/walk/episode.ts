@@ -1,13 +1,15 @@
 /** One cluster, from its bootstrap through a row of steps. It goes on after a fault as long as visitors see what the model expects. */
 import { join } from "node:path";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { Checks } from "./checks.ts";
 import { Fault } from "./fault.ts";
 import { newModel, nextPeriod, type Model } from "./model.ts";
 import { whileNodeReturns, type Scene } from "./move.ts";
 import { Nodes } from "./nodes.ts";
-import { createRepository, repositoryPassword } from "./repository.ts";
 import type { Site } from "./site.ts";
 import { applyStep, formatStep, needsNodeBack, type Step } from "./steps.ts";
+
+const repositoryPassword = "tuna";
 
 export class Episode {
   readonly site: Site;
@@ -27,7 +29,7 @@ export class Episode {
 
   async begin(): Promise<void> {
     const { terminal, sharedFolder } = this.site;
-    createRepository(join(sharedFolder.here, "backups"));
+    makeQuickRepository(join(sharedFolder.here, "backups"), repositoryPassword, 1);
     terminal.record(`mkdir -p ${join(sharedFolder.onNodes, "backups")}`);
     await this.site.bootstrap();
     await terminal.run({ line: `secret set backup/password @${terminal.writeFile("password", repositoryPassword)}` });

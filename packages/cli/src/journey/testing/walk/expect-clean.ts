@@ -2,21 +2,23 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
+import { fixedWalks } from "./fixed-walks.ts";
 import { Progress } from "./progress.ts";
+import { parseSteps } from "./reduce.ts";
 import type { Site } from "./site.ts";
-import { Walk, type Plan } from "./walk.ts";
+import { Walk } from "./walk.ts";
 
 /** One episode as a test. A failure prints all that the findings hold. */
 export async function expectCleanEpisode(
   { expect, onTestFinished }: TestContext,
   openSite: () => Site | Promise<Site>,
-  plan: Plan,
+  name: keyof typeof fixedWalks,
 ): Promise<void> {
   const progress = new Progress(mkdtempSync(join(tmpdir(), "aether-walk-")));
-  const walk = new Walk(progress, openSite, (line) => process.stderr.write(`seed ${plan.seed}, ${line}\n`));
+  const walk = new Walk(progress, openSite, (line) => process.stderr.write(`${name}, ${line}\n`));
   onTestFinished(() => walk.close().then(() => rmSync(progress.folder, { recursive: true })), 120_000);
-  await walk.explore(plan);
+  await walk.replay(parseSteps(fixedWalks[name]));
   for (const finding of progress.findings) process.stderr.write(readFileSync(join(progress.folderOf(finding), "output.txt")));
   expect(progress.findings.map(({ symptom, steps }) => `${symptom}: --steps ${steps.join()}`)).toEqual([]);
-  expect(progress.pairs.size).toBeGreaterThan(plan.length);
+  expect([...progress.moves.values()].reduce((sum, count) => sum + count)).toBe(fixedWalks[name].length);
 }

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { acts } from "./acts.ts";
-import { countStep, Generator, listPossiblePairs, listUnvisited, type Coverage } from "./generator.ts";
+import { fixedWalks } from "./fixed-walks.ts";
+import { countStep, Generator, listPossiblePairs, listUnvisited, type Coverage, episodeSteps } from "./generator.ts";
 import { newModel } from "./model.ts";
-import { dropImpossible } from "./reduce.ts";
+import { dropImpossible, parseSteps } from "./reduce.ts";
 import { allSteps, applyStep, findClosingStep, formatStep, opening, type Step } from "./steps.ts";
 
 const newCoverage = (): Coverage => ({ pairs: new Set(), moves: new Map() });
@@ -17,7 +18,7 @@ function generateEpisode(seed: number, coverage = newCoverage(), shouldEnd = () 
     model = applyStep(step, model);
   };
   opening.forEach(take);
-  for (let count = 0; count < 60 && !shouldEnd(); count++) take(generator.choose(model, steps.at(-1))!);
+  for (let count = 0; count < episodeSteps && !shouldEnd(); count++) take(generator.choose(model, steps.at(-1))!);
   for (let step = findClosingStep(model); step !== undefined; step = findClosingStep(model)) take(step);
   return { steps, model };
 }
@@ -32,13 +33,14 @@ describe("the walk's generator", () => {
     expect(generateEpisode(8).steps.map(formatStep)).not.toEqual(steps.map(formatStep));
   });
 
-  it("visits every possible pair and every move, with less than two steps for a pair", { timeout: 180_000 }, () => {
+  it("visits every possible pair and every move, with at most four steps for three pairs", { timeout: 180_000 }, () => {
     const coverage = newCoverage();
     const isDone = (): boolean => listUnvisited(possible, coverage).length === 0;
     let steps = 0;
     for (let seed = 1; steps < 2 * possible.size && !isDone(); seed++)
       steps += generateEpisode(seed, coverage, isDone).steps.length;
     expect(listUnvisited(possible, coverage)).toEqual([]);
+    expect(steps / possible.size).toBeLessThan(4 / 3);
     expect(coverage.pairs.size).toBe(possible.size);
     expect(allSteps.map(({ name }) => name).filter((name) => !coverage.moves.has(name))).toEqual([]);
   });
@@ -69,4 +71,8 @@ describe("the walk's generator", () => {
       "replace-node undo",
     ]);
   });
+});
+
+it.for(Object.entries(fixedWalks))("the fixed walk through %s is possible", ([, steps]) => {
+  expect(() => parseSteps(steps)).not.toThrow();
 });

@@ -6,13 +6,13 @@ import { parseArgs } from "node:util";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit } from "../../../base/terminal/failure.ts";
-import { builtCommand } from "../../../testing/built-command.ts";
+import { builtCommand, compileDaemon } from "../../../testing/built-command.ts";
 import { releaseFixtures } from "../../../testing/release-fixtures.ts";
 import { installRelease } from "../../../testing/releases.ts";
 import { acts } from "./acts.ts";
-import { listPossiblePairs, listUnvisited } from "./generator.ts";
+import { listPossiblePairs, listUnvisited, episodeSteps } from "./generator.ts";
 import { Progress } from "./progress.ts";
-import { dropImpossible, reduce } from "./reduce.ts";
+import { reduce, parseSteps } from "./reduce.ts";
 import { openHostsSite, openLocalSite, walkObstacle } from "./site.ts";
 import { allSteps, parseStep } from "./steps.ts";
 import { Walk } from "./walk.ts";
@@ -26,7 +26,7 @@ See docs/internals/testing/walk.md.
   --seed N        chooses the order (1)
   --minutes N     close the episodes after this time
   --episodes N    end after so many episodes
-  --length N      generated steps in an episode (60)
+  --length N      generated steps in an episode (${episodeSteps})
   --clusters N    episodes side by side (1)
   --acts A,B      only these acts or moves
   --skip A,B      not these acts or moves
@@ -79,6 +79,7 @@ async function main(): Promise<number> {
   const progress = new Progress(resolve(flags.folder ?? join("node_modules/.cache/aether-walk", name)));
   if (flags.retry) progress.forgetFindings();
   const command = findCommand(flags.build, progress.folder);
+  if (command === builtCommand) compileDaemon(join(command, "../aetherd.js"));
   const walk = new Walk(progress, () => (flags.hosts ? openHostsSite(command) : openLocalSite(command)), print);
   const possible = listPossiblePairs();
   // npm passes Ctrl-C on, so it comes twice. The second one must not end this process before its clusters.
@@ -99,10 +100,7 @@ async function main(): Promise<number> {
 async function run(flags: Flags, walk: Walk, progress: Progress, possible: ReadonlySet<string>): Promise<void> {
   if (flags.reduce !== undefined) return reduceFinding(walk, progress, parseNumber(flags.reduce, 1));
   if (flags.steps !== undefined) {
-    const steps = flags.steps.split(",").map(parseStep);
-    if (dropImpossible(steps).length < steps.length)
-      throw new Error("a step is not possible in its place; begin with create:same@0");
-    await walk.replay(steps);
+    await walk.replay(parseSteps(flags.steps.split(",")));
     return;
   }
   const skipped = flags.skip === undefined ? [] : selectSteps(flags.skip);
@@ -110,7 +108,7 @@ async function run(flags: Flags, walk: Walk, progress: Progress, possible: Reado
   const steps = allSteps.filter((step) => chosen.includes(step) && !skipped.includes(step));
   const deadline = performance.now() + parseNumber(flags.minutes, Infinity) * 60_000;
   const shouldEnd = (): boolean => performance.now() > deadline || listUnvisited(possible, progress).length === 0;
-  const plan = { seed: parseNumber(flags.seed, 1), length: parseNumber(flags.length, 60), steps, shouldEnd };
+  const plan = { seed: parseNumber(flags.seed, 1), length: parseNumber(flags.length, episodeSteps), steps, shouldEnd };
   const lastEpisode = progress.episodes + parseNumber(flags.episodes, Infinity);
   const exploreToEnd = async (): Promise<void> => {
     // A fault in the opening, or a choice of few acts, can leave pairs that no episode reaches.

@@ -51,6 +51,8 @@ export interface Application {
   backups: readonly Backup[];
   newestBackups: Partial<Data>;
   snapshot: { readonly period: number; readonly content: Content } | null;
+  /** Of the whole application. */
+  wholeSnapshot: Omit<Backup, "isProven"> | null;
   /** What the last restore has replaced. */
   replaced: Partial<Data>;
 }
@@ -98,6 +100,7 @@ export const newApplication = (owner: string): Application => ({
   backups: [],
   newestBackups: {},
   snapshot: null,
+  wholeSnapshot: null,
   replaced: {},
 });
 
@@ -110,8 +113,11 @@ export const newModel = (): Model => ({
   clusterBackups: [],
 });
 
-export const listDeployed = (model: Model): readonly Application[] =>
-  model.applications.filter(({ presence }) => presence === "deployed");
+export const isDeployed = ({ presence }: Application): boolean => presence === "deployed";
+/** No deployment waits. */
+export const isSettled = (application: Application): boolean => isDeployed(application) && !application.isReleaseQueued;
+
+export const listDeployed = (model: Model): readonly Application[] => model.applications.filter(isDeployed);
 
 /** A copy of the model, one period later. The functions below change such a copy. */
 export function nextPeriod(model: Model): Model {
@@ -155,6 +161,7 @@ export function purge(application: Application, model: Model): void {
   application.hasReports = false;
   application.data = mapStores(() => noRows);
   application.snapshot = null;
+  application.wholeSnapshot = null;
   application.replaced = {};
   // A backup of the cluster has no data, so it cannot bring this application back.
   model.clusterBackups = model.clusterBackups.filter(({ settings }) => !(application.owner in settings));
@@ -165,6 +172,11 @@ export function backUp(application: Application, { period }: Model): void {
   const backup = { period, data, hasReports: application.hasReports, isProven: false };
   application.backups = [...application.backups, backup].slice(-keptBackups);
   application.newestBackups = data;
+}
+
+export function takeSnapshot(application: Application, { period }: Model): void {
+  const data = mapStores((store) => cutDuring(application.data[store], period));
+  application.wholeSnapshot = { period, data, hasReports: application.hasReports };
 }
 
 export function restore(application: Application, source: Partial<Data>, { period }: Model): void {

@@ -18,6 +18,8 @@ export interface Move {
   readonly worksWhile?: readonly Model["away"][];
   /** Without this, the other applications may not fail a single request. */
   readonly disturbsAll?: boolean;
+  /** It takes many times as long as the other moves of its act, so a run makes it only once. */
+  readonly isSlow?: boolean;
 }
 
 export interface Scene {

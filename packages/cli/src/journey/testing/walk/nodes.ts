@@ -1,6 +1,5 @@
 /** What the operator has noted about the nodes. The model knows no node by name, because the cluster chooses where things run. */
 import { eventually } from "../eventually.ts";
-import { curl } from "./curl.ts";
 import { Fault } from "./fault.ts";
 import type { Site } from "./site.ts";
 
@@ -18,6 +17,9 @@ interface Node {
   readonly duty: string;
   readonly agent?: { readonly contact: string };
 }
+
+/** The pause before a check is made again. */
+export const pollMs = 150;
 
 export class Nodes {
   /** The URL of each member's entrance, as in the operator's DNS records. */
@@ -40,9 +42,9 @@ export class Nodes {
     return eventually(30_000, 300, async () => {
       const members = this.#members.filter(({ name }) => name !== this.away?.name);
       const url = `https://${members[turn++ % members.length]?.address}/v1/${path}`;
-      const { code, stdout, stderr } = await curl(this.#site, ...this.#site.terminal.credentials, url);
-      if (code !== 0) throw new Fault(`GET ${path} fails`, stderr + stdout);
-      return JSON.parse(stdout) as Shape;
+      const { outcome, body, error } = await this.#site.get({ url, credentials: this.#site.terminal.credentials });
+      if (outcome !== "served") throw new Fault(`GET ${path} fails`, error + body);
+      return JSON.parse(body) as Shape;
     });
   }
 
@@ -100,7 +102,7 @@ export class Nodes {
   }
 
   awaitContact(node: string, isReachable: boolean): Promise<void> {
-    return eventually(120_000, 500, async () => {
+    return eventually(120_000, pollMs, async () => {
       const contact = (await this.list()).find(({ name }) => name === node)?.agent?.contact;
       if ((contact === "reachable") !== isReachable) throw new Fault(`the contact of ${node} stays ${contact}`, "");
     });

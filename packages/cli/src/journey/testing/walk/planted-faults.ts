@@ -49,6 +49,7 @@ export const plantedFaults: Readonly<Record<string, Move>> = {
   },
   "renamed-table": {
     when,
+    isSlow: true,
     async run(scene) {
       const instance = `${scene.name}/${scene.before.settings.databaseName}.0`;
       await sleep(countedMs);

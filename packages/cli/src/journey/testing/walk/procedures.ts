@@ -55,7 +55,8 @@ export async function purge({ nodes, site, aether }: Scene, { owner, presence, s
 }
 
 /** A backup from before the job's first run lacks a volume. The manual then says to restore the services one by one. */
-const fitsWhole = (application: Application, backup: Backup): boolean => backup.hasReports || !application.hasReports;
+export const fitsWhole = (application: Application, backup: Pick<Backup, "hasReports">): boolean =>
+  backup.hasReports || !application.hasReports;
 
 export async function restoreApplication({ aether }: Scene, application: Application, backup: Backup): Promise<void> {
   const { name, databaseName } = application.settings;
@@ -107,7 +108,7 @@ export async function shutDown(scene: Scene, name: string): Promise<void> {
   nodes.forget(name);
 }
 
-async function removeKeptCopies({ nodes, aether }: Scene, node: string): Promise<void> {
+export async function removeKeptCopies({ nodes, aether }: Scene, node: string): Promise<void> {
   for (const { fullName, spareCopy } of await nodes.listVolumes())
     if (spareCopy?.node === node) await aether(`volume remove ${fullName} --kept-copy --yes`);
 }
@@ -126,10 +127,10 @@ export async function replaceNode(scene: Scene): Promise<void> {
 }
 
 /** The dead node is given up, and all applications go back to their newest backups. */
-export async function replaceDeadNode(scene: Scene): Promise<void> {
+export async function replaceDeadNode(scene: Scene, giveUp: (node: string) => string): Promise<void> {
   const { nodes, modelBefore, aether } = scene;
   const { name } = nodes.away!;
-  await aether(`fence confirm ${name} --reason unplugged`);
+  await aether(giveUp(name));
   for (const application of listDeployed(modelBefore)) await restoreApplication(scene, application, application.backups.at(-1)!);
   nodes.forget(name);
   await aether(`node shutdown ${name} --force --reason unplugged`);

@@ -1,6 +1,6 @@
 /** Shortens the steps that lead to a fault. Each attempt takes a new cluster, so the likeliest guesses come first, and none is made twice. */
 import { newModel } from "./model.ts";
-import { applyStep, formatStep, isPossible, opening, type Step } from "./steps.ts";
+import { applyStep, formatStep, isPossible, opening, type Step, parseStep } from "./steps.ts";
 
 /** The result fails, and no longer does when any one step is left out. The last step, which shows the fault, always stays. */
 export async function reduce(
@@ -40,4 +40,14 @@ export function dropImpossible(steps: readonly Step[]): readonly Step[] {
     model = applyStep(step, model);
     return true;
   });
+}
+
+/** Throws if a step is unknown, or not possible in its place. */
+export function parseSteps(texts: readonly string[]): readonly Step[] {
+  const steps = texts.map(parseStep);
+  const possible = dropImpossible(steps);
+  const wrong = steps.findIndex((step, index) => step !== possible[index]);
+  if (wrong !== -1)
+    throw new Error(`step ${wrong + 1}, ${texts[wrong]}, is not possible in its place; a walk begins with create:same@0`);
+  return steps;
 }

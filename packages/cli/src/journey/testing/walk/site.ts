@@ -9,6 +9,7 @@ import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-sour
 import { operatorIn } from "../../../testing/hosts-operator.ts";
 import { Operator } from "../../../testing/operator.ts";
 import { postgresPrograms } from "../guestbook.ts";
+import { getDirectly, getInNamespace, type Answer, type Request } from "./http.ts";
 import { Terminal } from "./terminal.ts";
 
 export interface Site {
@@ -17,8 +18,8 @@ export interface Site {
   readonly sharedFolder: { readonly here: string; readonly onNodes: string };
   /** Null for processes. */
   readonly image: string | null;
-  /** The command that runs curl on the visitor's computer. */
-  readonly curl: readonly [string, ...string[]];
+  /** From the visitor's computer. */
+  readonly get: (request: Request) => Promise<Answer>;
   /** Whether `aether node replace` works here. */
   readonly hasSpareHosts: boolean;
   /** The words of `aether git add` for a repository in the shared folder. */
@@ -60,7 +61,7 @@ export function openLocalSite(command: string): Site {
     terminal,
     sharedFolder: { here: shared, onNodes: shared },
     image: null,
-    curl: ["curl"],
+    get: getDirectly,
     hasSpareHosts: false,
     gitSource: (folder) => folder,
     async bootstrap() {
@@ -90,6 +91,7 @@ export async function openHostsSite(command: string): Promise<Site> {
   const operator = operatorIn(lab, "walk", 3, []);
   operator.command = command;
   const terminal = new Terminal(operator);
+  const outside = await lab.connectOutsider("visitor", 100);
   let killedHost = "";
   const findHost = async (node: string): Promise<string> => {
     const { nodes } = await terminal.readJson<{ nodes: { name: string; address: string }[] }>("node list");
@@ -100,7 +102,7 @@ export async function openHostsSite(command: string): Promise<Site> {
     terminal,
     sharedFolder: { here: join(lab.folder, "shared"), onNodes: "/srv/lab" },
     image: "ledger:1",
-    curl: ["nsenter", `--net=${await lab.connectOutsider("visitor", 100)}`, "curl"],
+    get: (request) => getInNamespace(outside, request),
     hasSpareHosts: true,
     gitSource: (folder) => `ssh://root@forge${folder} --ssh-key @${lab.folder}/key --known-hosts ${lab.sshFiles.knownHosts}`,
     async bootstrap() {

@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Ended, Operator, Running } from "../../../testing/operator.ts";
 import { Fault } from "./fault.ts";
+import type { Credentials } from "./http.ts";
 
 export interface Command {
   /** Without `aether`. It is split at spaces, and may use `$VARIABLE`. */
@@ -29,10 +30,10 @@ export class Terminal {
     mkdirSync(this.folder);
   }
 
-  /** The operator's certificate, as flags of curl. */
-  get credentials(): readonly string[] {
+  /** The operator's certificate. */
+  get credentials(): Credentials {
     const pki = join(this.#operator.clusterFolder, "pki");
-    return ["--cacert", join(pki, "ca.pem"), "--cert", join(pki, "operator.pem"), "--key", join(pki, "operator.key")];
+    return { ca: join(pki, "ca.pem"), cert: join(pki, "operator.pem"), key: join(pki, "operator.key") };
   }
 
   /** Returns the name. */

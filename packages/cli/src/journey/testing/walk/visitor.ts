@@ -1,13 +1,12 @@
 /** The visitor of all applications. Each request writes a row, and its answer shows all rows. */
 import { hostOf } from "./blueprint.ts";
-import { curl } from "./curl.ts";
+import type { Answer } from "./http.ts";
 import { formatRow, type Service } from "./model.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Site } from "./site.ts";
 
 export interface Visit {
-  /** `late`: no answer came in time. `closed`: the entrance took no connection. */
-  readonly outcome: "served" | "failed" | "late" | "closed";
+  readonly outcome: Answer["outcome"];
   /** The command and its output. */
   readonly text: string;
   /** The lines of the answer, by their first word. */
@@ -15,8 +14,6 @@ export interface Visit {
   /** The rows that this service had acknowledged before the request. */
   readonly acknowledged: readonly string[];
 }
-
-const outcomesOfCurl: Readonly<Record<number, Visit["outcome"]>> = { 0: "served", 7: "closed", 28: "late" };
 
 export class Visitor {
   readonly #site: Site;
@@ -36,12 +33,12 @@ export class Visitor {
     const { present, entrances } = this.#nodes;
     const url = `${entrances.get(node ?? present[this.#serial % present.length]!)}/cgi-bin/rows?${row}`;
     const acknowledged = this.#acknowledged.get(host) ?? [];
-    const { code, stdout, stderr } = await curl(this.#site, "--header", `Host: ${host}`, url);
-    if (code === 0) this.#acknowledged.set(host, [...(this.#acknowledged.get(host) ?? []), row]);
-    const lines = stdout.split("\n").map((line) => line.split(" "));
+    const { outcome, body, error } = await this.#site.get({ url, host });
+    if (outcome === "served") this.#acknowledged.set(host, [...(this.#acknowledged.get(host) ?? []), row]);
+    const lines = body.split("\n").map((line) => line.split(" "));
     return {
-      outcome: outcomesOfCurl[code] ?? "failed",
-      text: `$ curl -H 'Host: ${host}' '${url}'  # ${new Date().toISOString()}\n${stderr}${stdout.slice(0, 500)}`,
+      outcome,
+      text: `$ curl -H 'Host: ${host}' '${url}'  # ${new Date().toISOString()}\n${error}${body.slice(0, 500)}`,
       fields: new Map(lines.map(([word = "", ...values]) => [word, values])),
       acknowledged,
     };

@@ -70,6 +70,15 @@ const restic = ({ folder }: MachineBench, ...words: string[]): string =>
 const countSnapshots = ({ folder }: MachineBench): number => fs.readdirSync(join(folder, "repository/snapshots")).length;
 
 describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-nbd"))("a machine's backup", { timeout: 150_000 }, () => {
+  it("brings its generated secrets back", async () => {
+    const machine = await MachineBench.open(sizeBytes);
+    onTestFinished(() => machine.dispose());
+    const secrets = [{ path: "shop/db", use: "pc PASSWORD 0" }];
+    const { backup } = await machine.run({ kind: "backup" }, { secrets });
+    const outcome = await machine.run({ kind: "restore", from: allDisksOf("pc.0"), backup: backup?.id ?? "" }, { secrets });
+    expect(outcome).toMatchObject({ sealedSecrets: [{ path: "shop/db", sealed: { data: btoa("password") } }] });
+  });
+
   it("has both disks at one record while the guest writes and discards", async () => {
     const machine = await runningMachine();
     const offsetOf = (record: number): number => ((record * 7) % 16) * 4 * MiB;

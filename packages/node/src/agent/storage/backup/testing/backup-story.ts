@@ -88,7 +88,9 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },
     tasks: () => [instance()?.task ?? []].flat(),
     driver: (storage) => Promise.resolve(setting.drivers?.[storage.driver] ?? driver),
-    fetchSecrets: () => Promise.resolve([{ value: btoa(password) }]),
+    // Each secret has the password as its value, and to seal a value is to wrap it.
+    fetchSecrets: async (paths, toSeal) =>
+      paths.map((_, index) => ({ value: btoa(toSeal ? JSON.stringify({ data: toSeal[index] }) : password) })),
     onChange: () => undefined,
   };
   const policy = { ...(changes.policy ?? defaultBackupPolicy), repository };

@@ -6,7 +6,8 @@ import { createCipheriv, randomBytes, scryptSync, createHash } from "node:crypto
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-export function makeQuickRepository(folder: string, password: string): void {
+/** One of version 1 is not compressed, which saves CPU too. */
+export function makeQuickRepository(folder: string, password: string, version: 1 | 2 = 2): void {
   for (const name of ["data", "index", "keys", "locks", "snapshots"]) mkdirSync(join(folder, name), { recursive: true });
   const master = randomBytes(64);
   const salt = randomBytes(64);
@@ -16,7 +17,7 @@ export function makeQuickRepository(folder: string, password: string): void {
   const data = sealed(scryptSync(password, salt, 64, cost), keys).toString("base64");
   const key = JSON.stringify({ created: new Date(), kdf: "scrypt", ...cost, salt: salt.toString("base64"), data });
   writeFileSync(join(folder, "keys", createHash("sha256").update(key).digest("hex")), key);
-  const config = { version: 2, id: randomBytes(32).toString("hex"), chunker_polynomial: "36d04f35fc6dff" };
+  const config = { version, id: randomBytes(32).toString("hex"), chunker_polynomial: "36d04f35fc6dff" };
   writeFileSync(join(folder, "config"), sealed(master, config));
 }
 

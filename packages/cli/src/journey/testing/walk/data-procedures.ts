@@ -1,0 +1,73 @@
+/** Procedures on backups and snapshots whose result the model does not hold, so they check it themselves. */
+import { eventually } from "../eventually.ts";
+import { volumeOf } from "./blueprint.ts";
+import { Fault } from "./fault.ts";
+import { stores } from "./model.ts";
+import type { Scene } from "./move.ts";
+import { removeKeptCopies } from "./procedures.ts";
+import { Visitor } from "./visitor.ts";
+
+export async function removeSnapshot(
+  { site, aether }: Scene,
+  noun: "app" | "volume",
+  owner: string,
+  name: string,
+): Promise<void> {
+  const isListed = async (): Promise<boolean> =>
+    (await site.terminal.read(`${noun} snapshot list ${owner}`)).stdout.includes(`${name} `);
+  if (!(await isListed())) throw new Fault("a snapshot is not listed", `${name} of ${owner}`);
+  await aether(`${noun} snapshot remove ${owner} ${name} --yes`);
+  if (await isListed()) throw new Fault("a removed snapshot is listed", `${name} of ${owner}`);
+}
+
+export async function verifyApplication({ site, aether, name, before }: Scene): Promise<void> {
+  await aether(`app backup verify ${name}`);
+  const { period, hasReports } = before.backups.at(-1)!;
+  const { volumes } = await site.terminal.readJson<{ volumes: unknown[] }>(`app backup show ${name} --backup $backup${period}`);
+  if (volumes.length !== stores.length + Number(hasReports))
+    throw new Fault("a backup shows other volumes", JSON.stringify(volumes));
+}
+
+export async function verifyVolume({ site, aether, before }: Scene): Promise<void> {
+  const volume = volumeOf(before, "sqlite");
+  await aether(`volume backup verify ${volume}`);
+  const { code, stdout, stderr } = await site.terminal.read(`volume backup show ${volume}`);
+  if (code !== 0 || !stdout.includes("rows.db")) throw new Fault("a backup does not show its files", stdout + stderr);
+}
+
+export async function fillStageAndUndo(scene: Scene): Promise<void> {
+  await fillStage(scene, "");
+  await scene.aether(`volume restore ${stageVolume(scene)} --undo --yes`);
+}
+
+/** The stage's own data comes back from the node that has set it aside. */
+export async function fillStageElsewhere(scene: Scene): Promise<void> {
+  const { site, nodes, aether } = scene;
+  await nodes.bringBack();
+  const volume = stageVolume(scene);
+  const { node: home, leftovers } = (await nodes.listVolumes()).find(({ fullName }) => fullName === volume)!;
+  // No migration goes to a node that has data set aside, so such nodes are kept few.
+  const others = nodes.present.filter((name) => name !== home);
+  const target = others.find((name) => leftovers.some(({ node }) => node === name)) ?? others[0]!;
+  await removeKeptCopies(scene, target);
+  const startedAt = Date.now();
+  await fillStage(scene, ` --node ${target}`);
+  const { id } = await eventually(45_000, 1_000, async () => {
+    const { setAside } = await site.terminal.readJson<{ setAside: { id: string; at: number }[] }>(`volume backup list ${volume}`);
+    const found = setAside.find(({ at }) => at >= startedAt);
+    if (found === undefined) throw new Fault("the data that a node has set aside is not listed", volume);
+    return found;
+  });
+  await aether(`volume restore ${volume} --aside ${id} --yes`);
+}
+
+/** A restore ends when visitors are served, so the first visit must show the rows. That needs the application's password too. */
+async function fillStage(scene: Scene, flags: string): Promise<void> {
+  const { site, nodes, before, model, aether } = scene;
+  await aether(`volume restore ${stageVolume(scene)} --from-volume ${volumeOf(before, "postgres")} --yes${flags}`);
+  const { fields, text } = await new Visitor(site, nodes).visit(model.applications[2].owner, "web", model.period);
+  if (fields.get("postgres")?.some((row) => row.startsWith(`${before.owner}.`)) !== true)
+    throw new Fault("a stage does not serve the rows of its source", text);
+}
+
+const stageVolume = ({ model }: Scene): string => volumeOf(model.applications[2], "postgres");
