@@ -1,8 +1,10 @@
 /** Real rsync and workers between two drivers of one node. */
-import { spawnSync } from "node:child_process";
+import { spawnSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { listDisk, moveStory, PlayedMove, sh } from "./testing/story.ts";
 
@@ -35,6 +37,27 @@ describe.skipIf(!hasRsync)("a volume's copy (needs rsync)", { timeout: 120_000 }
   it("keeps names, links, owners, modes, times and holes", () => moveStory(folder, plain, located));
 
   it("takes snapshots along", () => moveStory(folder, plain, located, true));
+
+  it.skipIf(spawnSync("python3", ["--version"]).status !== 0)(
+    "has the writes to a file that was mapped long before",
+    async () => {
+      const { played, fileOf } = await play("tree");
+      const program = `import mmap, sys
+page = mmap.mmap((file := open(sys.argv[1], "r+b")).fileno(), 1)
+for line in sys.stdin: page[0] = ord(line[0]); print(flush=True)`;
+      const writer = spawn("python3", ["-c", program, await fileOf("source")]);
+      onTestFinished(() => void writer.kill("SIGKILL"));
+      writer.stdin.write("1\n");
+      await once(writer.stdout, "data");
+      // A file that has changed within the last seconds is compared in any case.
+      await sleep(3_100);
+      await played.send(false);
+      writer.stdin.end("2\n");
+      await once(writer, "exit");
+      await played.commit();
+      expect(readFileSync(await fileOf("target")).toString("latin1", 0, 1)).toBe("2");
+    },
+  );
 
   const image = { driver: "qcow2" } as const;
   const conversions = [

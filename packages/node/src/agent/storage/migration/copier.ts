@@ -12,6 +12,7 @@ import { migrationMonitor } from "../../workloads/runtime/vm/incoming.ts";
 import { listDrives, withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
+import { isInMemory } from "../drivers/in-memory.ts";
 import { notePromotion } from "../drivers/promotion-note.ts";
 import type { VolumeSources } from "../volumes/volumes.ts";
 import { Links, readLine, writeLine, type LinkPorts } from "./links.ts";
@@ -48,9 +49,12 @@ export class NodeCopier implements Copier {
   async send(move: Move, { isLast, onProgress }: Pass, signal: AbortSignal): Promise<void> {
     const sites = await this.#sites(move, "source");
     const before = this.#passes.get(move.id);
-    const since = Date.now() - unsettledMs;
+    const settledAt = Date.now() - unsettledMs;
     if (before === undefined) for (const site of sites) await this.#sendSnapshots(move, site, onProgress, signal);
     const contents = await Promise.all(sites.map((site) => site.content()));
+    const inMemory = await Promise.all(contents.flatMap(({ shape, path }) => (shape === "tree" ? isInMemory(path) : [])));
+    // Where times tell nothing, the next pass compares every file.
+    const since = inMemory.includes(true) ? 0 : settledAt;
     // From now on a write through a mapping gives its file a new time.
     if (!isLast) await Promise.all(contents.map((content) => syncContent(content, signal)));
     const sizes = await Promise.all(
@@ -89,7 +93,7 @@ export class NodeCopier implements Copier {
     onProgress({ stage: "checksums", totalBytes, remainingBytes: 0, bytesPerSecond: 0 });
     const digests = isLast ? [] : sites.map((site) => site.digest(since, signal));
     await Promise.all([this.#request(move, { t: "end", isLast }, signal), ...digests]);
-    this.#passes.set(move.id, since);
+    this.#passes.set(move.id, settledAt);
   }
 
   async setClosed(move: Move, isClosed: boolean): Promise<void> {
