@@ -74,6 +74,13 @@ describe("the snapshot of an application", () => {
     expect(site.refusal({ type: "RevertApplication", id: "shop", snapshot })).toContain("lacks db.0.data");
   });
 
+  it("has a name that no other service's snapshot has", async () => {
+    const site = await deployedWithoutRepository();
+    await site.order("SnapshotApplication", "shop", { snapshot, service: "web" });
+    await site.reportAll(site.open("snapshot"), taken);
+    expect(site.refusal({ type: "SnapshotApplication", id: "shop", service: "db", snapshot })).toContain("already");
+  });
+
   it("is refused with an older agent, which would not wait for the others", async () => {
     const site = await deployedWithoutRepository(7);
     expect(site.refusal({ type: "SnapshotApplication", id: "shop", snapshot })).toContain("older than 0.8.0");

@@ -117,6 +117,8 @@ describe("a tenant's people", () => {
       BackUpApplication: "api",
       RestoreApplication: "api",
       AcceptPartialRestore: "api",
+      SnapshotApplication: "api",
+      RevertApplication: "api",
       AttachVolume: "disk",
       DetachVolume: "disk",
       GrowVolume: "disk",
@@ -156,6 +158,8 @@ describe("a tenant's people", () => {
       RenameApplication: { to: "other" },
       RestoreVm: { backup: "5f3a9c1e" },
       RestoreApplication: { backup: "5f3a9c1e" },
+      SnapshotApplication: { snapshot: "first" },
+      RevertApplication: { snapshot: "first" },
       RenameService: { to: "other" },
       ScaleService: { total: 2, cause: "a test" },
     };

@@ -40,6 +40,10 @@ function decideSnapshot(world: World, command: SnapshotCommand, context: DecideC
       `no snapshot of ${name} can be taken: ${unfit}`,
       "for one volume: aether volume snapshot create ID",
     );
+  // Two snapshots of different services could not be told apart in the application's list.
+  const known = listKnownSnapshots(world, listSnapshotMembers(world, { application: command.id }).members);
+  if (known.some((each) => each.name === command.snapshot))
+    return reject("conflict", `${command.id} has a snapshot ${command.snapshot} already`, "choose another name");
   const task = { kind: "snapshot", name: command.snapshot } as const;
   const refusal = captureRefusal(world, context, name, members, task);
   if (refusal !== null) return refusal;
