@@ -1,7 +1,7 @@
 /**
  * The auctions of one workload within a batch, which is all that one log entry decides. For each instance that needs a node:
  *
- * 1. The tenant's quota, the room for growing replicas and the machine's network are checked. If one refuses, the auction fails before any node is considered.
+ * 1. The tenant's quota, the room for growing replicas and the machine's network are checked. If one refuses, no node is considered.
  * 2. The field is chosen: the only node that can take the instance; or else the node where it has room already, if that one bids; or else
  *    all asked nodes. A *field* is the set of asked nodes that could run the workload if they had room.
  * 3. Each node of the field is barred, lacks room, or bids. The best bid wins: first by the fewest siblings in its spread domain, then by

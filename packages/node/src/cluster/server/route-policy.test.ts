@@ -52,7 +52,8 @@ describe("role × route", () => {
     expect(open("viewer")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs; artifacts: list get copies; " +
         "tenants: list get; workloads: list usage logSources get volumes volume; " +
-        "vmBackups: get; volumeBackups: list get jobs job; applicationBackups: list snapshots jobs; services: list get; secrets: list get; logins: logout; " +
+        "vmBackups: get; volumeBackups: list get jobs job; applicationBackups: list snapshots jobs; " +
+        "services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
@@ -67,7 +68,8 @@ describe("role × route", () => {
         "tenants: list get; workloads: list usage logSources get declare stop start restart recover remove " +
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
         "vmBackups: get create drill restore restoreAs; volumeBackups: list get request jobs job cancel; " +
-        "applicationBackups: list create restore accept snapshots snapshot revert jobs; services: list get; secrets: list get set offer remove; logins: logout; " +
+        "applicationBackups: list create restore accept snapshots snapshot revert jobs; " +
+        "services: list get; secrets: list get set offer remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy expire list get scale revert remove; scaling: get model; " +
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +
