@@ -34,7 +34,7 @@ export const builds = is.struct({
     age,
     '"90d"',
     `${retentionDefaults.builds.age}; no limit in a cluster that was made before 0.8.0`,
-    "How long an old build stays after the last backup that names it.",
+    "How long an old build stays after it has expired or was removed.",
   ),
   max_size: key(
     is.optionalAmount("a size", parseBytes, "0B", "1024TiB"),

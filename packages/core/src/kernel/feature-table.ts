@@ -217,6 +217,7 @@ export const featureTable = {
   retention: { level: 8, title: "limits of age and size for history and old builds" },
   diskProtection: { level: 8, agents: true, title: "disks that no folder volume may fill" },
   diskContents: { level: 8, agents: true, title: "measurements of what fills a disk" },
+  preflights: { level: 8, agents: true, title: "CORS preflights on routes with a password" },
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },
   rehearsals: { level: 8, title: "rehearsals of the loss of nodes" },

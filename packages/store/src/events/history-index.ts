@@ -2,7 +2,6 @@
  * An index from each thing ("noun/id") to the log entries that changed it. Memory holds only what is not flushed. On disk one value, a
  * pack, covers many entries. So applying and flushing cost a few bytes per event, and a query for a thing's history scans the packs.
  */
-import type { ThingFilter } from "./thing-filter.ts";
 import { ByteReader, ByteWriter } from "./varint.ts";
 
 /** A run of `(thing, index)`, in the order of the indexes; a thing is "noun/id". */
@@ -104,7 +103,7 @@ function packHistory(
 }
 
 /** The indexes of the entries about `thing` (UTF-8 of "noun/id") in a pack, ascending, each once. Throws RangeError on a cut pack. */
-export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array, seen?: ThingFilter): number[] {
+export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array): number[] {
   const reader = new ByteReader(bytes);
   const found: number[] = [];
   /** Packs of earlier builds have more than one number for a thing that was removed and made again between two flushes. */
@@ -117,13 +116,28 @@ export function indexesIn(first: number, bytes: Uint8Array, thing: Uint8Array, s
       const length = reader.number();
       const at = reader.skipTo(reader.at + length);
       if (sameBytes(bytes, at, length, thing)) wanted.add(number);
-      seen?.add(bytes.subarray(at, at + length));
       things++;
     }
     index += reader.number();
     if (wanted.has(number) && found.at(-1) !== index) found.push(index);
   }
   return found;
+}
+
+/** The UTF-8 of each "noun/id" in a pack. Throws RangeError on a cut pack. */
+export function thingsIn(bytes: Uint8Array): readonly Uint8Array[] {
+  const reader = new ByteReader(bytes);
+  const things: Uint8Array[] = [];
+  while (!reader.done) {
+    if (reader.number() === things.length) {
+      const length = reader.number();
+      const at = reader.skipTo(reader.at + length);
+      things.push(bytes.subarray(at, at + length));
+    }
+    // The distance of the event's index.
+    reader.number();
+  }
+  return things;
 }
 
 function sameBytes(bytes: Uint8Array, at: number, length: number, other: Uint8Array): boolean {

@@ -75,7 +75,7 @@ describe("the log's horizon", () => {
   });
 });
 
-it("a long history is read once, and then only where the thing occurs, also after a compaction", async () => {
+it("a long history is read only where the thing occurs, also after a compaction and at once after a restart", async () => {
   const m = await leading({ snapshotEveryEntries: 3 * packsPerRun, keepEntries: 2.5 * packsPerRun });
   const rare: number[] = [];
   const writeUpTo = async (last: number): Promise<void> => {
@@ -95,8 +95,10 @@ it("a long history is read once, and then only where the thing occurs, also afte
   await writeUpTo(3_200);
   await expect.poll(() => m.log.first()).toBeGreaterThan(1);
   expect(await m.store.history("box", "b1", 1, 10)).toEqual(rare);
+  await m.restart();
   const reads = vi.spyOn(KnownPacks.prototype, "meets");
   expect(await m.store.history("box", "none", 1, 10)).toEqual([]);
   expect(reads.mock.calls.length).toBeLessThan(packsPerRun);
   reads.mockRestore();
+  expect(await m.store.history("box", "b1", 1, 10)).toEqual(rare);
 }, 120_000);

@@ -3,7 +3,7 @@
  * its first seq or index and its CRC. Each ends where the next begins, so the list alone tells which can be deleted.
  */
 import { invariant } from "@aether/raft/internal/errors";
-import type { ThingFilter } from "./thing-filter.ts";
+import { ThingFilter } from "./thing-filter.ts";
 
 export interface Packed {
   readonly first: number;
@@ -15,8 +15,6 @@ export interface PackRun {
   readonly packs: readonly Packed[];
   /** Where the next run begins. Undefined for the newest. */
   readonly end: number | undefined;
-  /** Takes the things of all these packs. Undefined if they are known, or if the run is not listed from its start. */
-  readonly remember: ((things: ThingFilter) => void) | undefined;
 }
 
 export const packsPerRun = 1_024;
@@ -39,21 +37,27 @@ export class PackList {
     this.crcs.push(crc);
   }
 
+  /** Notes the things of the pack of history that was added last. */
+  noteThings(things: readonly Uint8Array[]): void {
+    const number = Math.floor((this.taken + this.size - 1) / packsPerRun);
+    const filter = this.filters.get(number) ?? new ThingFilter();
+    this.filters.set(number, filter);
+    for (const thing of things) filter.add(thing);
+  }
+
   /** All of them, or those between two positions, lowest first. */
   all(from = 0, to = this.size): readonly Packed[] {
     return this.firsts.slice(from, to).map((first, i) => ({ first, crc: this.crcs[from + i] as number }));
   }
 
-  /** The packs from the one that holds `at` on, without the runs that are known to lack the thing. */
+  /** The packs from the one that holds `at` on, without the finished runs that are known to lack the thing. */
   runsWith(thing: Uint8Array, at: number): readonly PackRun[] {
     const runs: PackRun[] = [];
     for (let from = Math.max(0, this.countUpTo(at) - 1); from < this.size;) {
       const number = Math.floor((this.taken + from) / packsPerRun);
       const to = (number + 1) * packsPerRun - this.taken;
-      const filter = this.filters.get(number);
-      const wantsFilter = filter === undefined && (from === 0 || to - from === packsPerRun);
-      const remember = wantsFilter ? (things: ThingFilter) => void this.filters.set(number, things) : undefined;
-      if (filter?.mayHave(thing) !== false) runs.push({ packs: this.all(from, to), end: this.firsts[to], remember });
+      const end = this.firsts[to];
+      if (end === undefined || this.filters.get(number)?.mayHave(thing) !== false) runs.push({ packs: this.all(from, to), end });
       from = to;
     }
     return runs;

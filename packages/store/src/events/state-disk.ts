@@ -11,7 +11,7 @@ import type { StoreTiming } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { digestBytes } from "./audit-chain.ts";
 import { FlushBuffer } from "./flush-buffer.ts";
-import { indexesIn } from "./history-index.ts";
+import { indexesIn, thingsIn } from "./history-index.ts";
 import { KnownPacks } from "./known-packs.ts";
 import type { PackRun, Packs } from "./pack-list.ts";
 import type { Rows, TakenRow } from "./rows.ts";
@@ -19,7 +19,6 @@ import { bareKey, keyNumber, kindRange, metaKey, numberKey, rowKey, withGenerati
 import type { StateDb, StateOp, StateView } from "./state-db.ts";
 import { RunningSum, encodeMeta, buildHead } from "./state-meta.ts";
 import type { StateMeta } from "./state-meta.ts";
-import { ThingFilter } from "./thing-filter.ts";
 import { Damaged, unseal } from "./value-codec.ts";
 
 /** The most rows hashed or copied, bytes of them, and packs deleted in one step, which should take a millisecond or less. */
@@ -112,22 +111,19 @@ export class StateDisk {
     const keyOf = (first: number) => withGeneration(generation, numberKey("h", first));
     const view = this.db.view();
     const found: number[] = [];
-    const scanRun = async ({ packs, end, remember }: PackRun): Promise<void> => {
+    const scanRun = async ({ packs, end }: PackRun): Promise<void> => {
       const known = new KnownPacks(packs, durable.index);
       const range = { gte: keyOf(packs[0]!.first), lt: end === undefined ? kindRange(generation, "h").lt : keyOf(end) };
-      const isComplete = end !== undefined && end <= durable.index;
-      const seen = isComplete && remember !== undefined ? new ThingFilter() : undefined;
       for await (const page of view.scan(range))
         for (const [key, value] of page) {
           const bare = bareKey(key);
           const first = keyNumber(bare);
           known.meets(first, value);
-          for (const index of indexesIn(first, unseal(bare, value), name, seen)) if (index >= from) found.push(index);
+          for (const index of indexesIn(first, unseal(bare, value), name)) if (index >= from) found.push(index);
           if (found.length >= limit) return;
           await this.othersTurn();
         }
       known.end();
-      if (seen !== undefined) remember?.(seen);
     };
     try {
       for (const run of runs) if (found.length < limit) await scanRun(run);
@@ -250,6 +246,7 @@ export class StateDisk {
 
   private pushPack(ops: StateOp[], kind: keyof Packs, first: number, bytes: Uint8Array): void {
     this.packs[kind].add(first, this.pushSealed(ops, numberKey(kind, first), bytes));
+    if (kind === "h") this.packs.h.noteThings(thingsIn(bytes));
   }
 
   /** Forgets at most `max` packs that lie wholly below `floor`, never the newest, and returns the deletions for the database. */

@@ -4,20 +4,11 @@
  */
 import type { Entry, EntryId, Index, LogView, Term } from "@aether/raft/internal/types";
 import { type Block, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
+import { BlockList, type Known } from "./block-list.ts";
 import { LogDamaged } from "./errors.ts";
 import { blockKey, type Floor } from "./keys.ts";
 import type { KeyValue } from "./ports.ts";
 import { TermTable } from "./terms.ts";
-
-/** What is known of a stored block without reading it. `held` is its value while it is among the newest ones. */
-interface Known {
-  readonly first: Index;
-  readonly last: Index;
-  readonly seed: number;
-  readonly chain: number;
-  readonly bytes: number;
-  held: Block | null;
-}
 
 /**
  * The log as memory knows it: terms, the first index of every block, and the newest blocks themselves. Entries handed
@@ -28,19 +19,19 @@ export class Blocks implements LogView {
   readonly #cacheBytes: number;
   readonly #onDamage: (e: LogDamaged) => void;
   readonly #terms = new TermTable();
-  readonly #known: Known[] = [];
+  readonly #known = new BlockList();
   #floor: Floor;
   #last: EntryId;
   #chain: number;
   #bytes = 0;
-  /** The newest `#heldBlocks` of `#known` are held in memory; together they have `#heldBytes`. */
-  #heldBlocks = 0;
+  /** The newest blocks of `#known`, by their first index; together they have `#heldBytes`. */
+  readonly #held = new Map<Index, Block>();
   #heldBytes = 0;
   /**
    * The last block that was read, so that a reader going forward in small steps decodes it once. Other blocks are held as bytes only:
    * an object for each of their entries would outlive V8's young generation.
    */
-  #recent: { readonly known: Known; readonly entries: readonly Entry[] } | null = null;
+  #recent: { readonly first: Index; readonly entries: readonly Entry[] } | null = null;
 
   constructor(keyValue: KeyValue, floor: Floor, cacheBytes: number, onDamage: (e: LogDamaged) => void) {
     this.#keyValue = keyValue;
@@ -77,8 +68,8 @@ export class Blocks implements LogView {
   firstWithin(bytes: number): Index {
     let first = this.first();
     let left = this.#bytes;
-    for (const known of this.#known) {
-      if (left <= bytes) break;
+    for (let at = 0; left > bytes; at++) {
+      const known = this.#known.get(at);
       left -= known.bytes;
       first = known.last + 1;
     }
@@ -96,8 +87,8 @@ export class Blocks implements LogView {
     const end = Math.min(hi, this.#last.index + 1);
     const found: Entry[] = [];
     let bytes = 0;
-    for (let at = this.#find(lo), index = lo; index < end; at++) {
-      const known = this.#known[at] as Known;
+    for (let at = this.#known.find(lo), index = lo; index < end; at++) {
+      const known = this.#known.get(at);
       const entries = this.#entriesOf(known);
       for (let i = index - known.first; i < entries.length && index < end; i++, index++) {
         const entry = entries[i] as Entry;
@@ -113,7 +104,7 @@ export class Blocks implements LogView {
   chainAt(index: Index): number {
     if (index === this.#last.index) return this.#chain;
     if (index === this.#floor.id.index) return this.#floor.chain;
-    const known = this.#known[this.#find(index)] as Known;
+    const known = this.#known.get(this.#known.find(index));
     return index === known.last ? known.chain : chainWithin(this.#load(known), index - known.first + 1);
   }
 
@@ -127,21 +118,14 @@ export class Blocks implements LogView {
   #put(block: Block): void {
     const { head, value } = block;
     const last = head.first + head.count - 1;
-    const known: Known = {
-      first: head.first,
-      last,
-      seed: head.seed,
-      chain: head.chain,
-      bytes: value.length,
-      held: block,
-    };
-    this.#known.push(known);
+    this.#known.push({ first: head.first, last, seed: head.seed, chain: head.chain, bytes: value.length });
     this.#last = { term: head.lastTerm, index: last };
     this.#chain = head.chain;
     this.#bytes += value.length;
-    this.#heldBlocks++;
+    this.#held.set(head.first, block);
     this.#heldBytes += value.length;
-    while (this.#heldBytes > this.#cacheBytes && this.#heldBlocks > 1) this.#evictOldest();
+    while (this.#heldBytes > this.#cacheBytes && this.#held.size > 1)
+      this.#evict(this.#known.get(this.#known.length - this.#held.size));
   }
 
   /**
@@ -153,9 +137,10 @@ export class Blocks implements LogView {
     let cut: Block | null = null;
     if (keep >= this.#last.index) return { deleted, cut };
     const chain = this.chainAt(keep);
-    for (let known = this.#known.at(-1); known !== undefined && known.last > keep; known = this.#known.at(-1)) {
+    for (let known = this.#known.newest(); known !== undefined && known.last > keep; known = this.#known.newest()) {
       const block = known.first <= keep ? this.#shorten(known, keep) : null;
-      this.#forgetNewest();
+      this.#known.dropNewest();
+      this.#forget(known);
       if (block === null) deleted.push(blockKey(known.first));
       else {
         this.#put(block);
@@ -171,29 +156,22 @@ export class Blocks implements LogView {
   /** Moves the floor up to an entry of the log and forgets the blocks wholly at or below it; gives their keys, oldest first. */
   raiseFloor(index: Index): Buffer[] {
     const floor: Floor = { id: { index, term: this.#terms.at(index) }, chain: this.chainAt(index) };
-    let gone = 0;
-    while (gone < this.#known.length && (this.#known[gone] as Known).last <= index) gone++;
-    const keys = this.#known.slice(0, gone).map((known) => blockKey(known.first));
-    while (this.#heldBlocks > this.#known.length - gone) this.#evictOldest();
-    for (let at = 0; at < gone; at++) this.#bytes -= (this.#known[at] as Known).bytes;
-    this.#known.splice(0, gone);
+    const gone = this.#known.takeOldest(this.#known.find(index + 1));
+    for (const known of gone) this.#forget(known);
     this.#terms.cutBefore(index);
     this.#floor = floor;
-    return keys;
+    return gone.map((known) => blockKey(known.first));
   }
 
   /** Forgets the whole log: it is empty after `id`. Gives the keys of all blocks, oldest first. */
   startAfter(id: EntryId): Buffer[] {
-    const keys = this.#known.map((known) => blockKey(known.first));
-    this.#known.length = 0;
+    const gone = this.#known.takeOldest(this.#known.length);
+    for (const known of gone) this.#forget(known);
     this.#terms.reset(id.index, id.term);
     this.#floor = { id, chain: 0 };
     this.#last = id;
     this.#chain = 0;
-    this.#bytes = 0;
-    this.#heldBlocks = 0;
-    this.#heldBytes = 0;
-    return keys;
+    return gone.map((known) => blockKey(known.first));
   }
 
   #shorten(known: Known, keep: Index): Block {
@@ -203,45 +181,29 @@ export class Blocks implements LogView {
     return encodeBlock(entries, 0, entries.length, prev, known.seed);
   }
 
-  #forgetNewest(): void {
-    const known = this.#known.pop() as Known;
+  /** For a block that has left the list. Another one may come to begin at the same index. */
+  #forget(known: Known): void {
     this.#bytes -= known.bytes;
-    if (known.held !== null) {
-      this.#heldBlocks--;
-      this.#heldBytes -= known.bytes;
-    }
+    this.#evict(known);
+    if (this.#recent?.first === known.first) this.#recent = null;
   }
 
-  /** Lets go of the oldest held block's bytes; it stays readable from disk. */
-  #evictOldest(): void {
-    const oldest = this.#known[this.#known.length - this.#heldBlocks] as Known;
-    oldest.held = null;
-    this.#heldBlocks--;
-    this.#heldBytes -= oldest.bytes;
-  }
-
-  /** Position of the block that holds `index`, which is above the floor and not above the last entry. */
-  #find(index: Index): number {
-    let low = 0;
-    let high = this.#known.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#known[middle] as Known).first <= index) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+  /** Lets go of the block's bytes; it stays readable from disk. */
+  #evict({ first, bytes }: Known): void {
+    if (this.#held.delete(first)) this.#heldBytes -= bytes;
   }
 
   #entriesOf(known: Known): readonly Entry[] {
-    if (this.#recent?.known === known) return this.#recent.entries;
+    if (this.#recent?.first === known.first) return this.#recent.entries;
     const entries = decodeEntries(this.#load(known));
-    this.#recent = { known, entries };
+    this.#recent = { first: known.first, entries };
     return entries;
   }
 
   /** The block from memory, or else from disk. One that is not as it was written is reported to `onDamage`, and throws {@link LogDamaged}. */
   #load(known: Known): Block {
-    if (known.held !== null) return known.held;
+    const held = this.#held.get(known.first);
+    if (held !== undefined) return held;
     const stored = this.#stored(known.first);
     const block = stored === undefined ? { detail: "it is gone" } : readHead(stored);
     if ("detail" in block) return this.#damaged(known, block.detail);

@@ -17,11 +17,15 @@ export function renderOverview(nodes: readonly NodeDisks[], columns: Shell["colu
 
 export function renderParts(nodes: readonly NodeDisks[], columns: Shell["columns"]): string {
   const tables = listDisks(nodes).map((disk) => {
-    const { node, path, usedBytes, totalBytes, freeBytes, parts } = disk;
+    const { node, path, isPool, usedBytes, totalBytes, freeBytes, parts } = disk;
     const space = `${bytesText(usedBytes)} of ${bytesText(totalBytes)} used, ${bytesText(freeBytes)} free`;
     // Files that share their blocks count once on the disk, so the parts can add up to more than is used.
-    const rest = { kind: "the system and other files", bytes: Math.max(0, usedBytes - sumBytes(parts)) };
-    return `${node}, the disk of ${printable(path)}: ${space}\n${renderTable(partColumns, [...parts, rest], false, columns)}`;
+    const rest = {
+      kind: isPool ? "snapshots and other data" : "the system and other files",
+      bytes: Math.max(0, usedBytes - sumBytes(parts)),
+    };
+    const title = isPool ? path : `the disk of ${path}`;
+    return `${node}, ${printable(title)}: ${space}\n${renderTable(partColumns, [...parts, rest], false, columns)}`;
   });
   return tables.join("\n");
 }
@@ -40,7 +44,7 @@ function formatPart({ kind, name }: Part): string {
 }
 
 const diskColumns: readonly Column<Disk>[] = [
-  { title: "NODE", cell: ({ node }) => node },
+  { title: "NODE", cell: ({ node, device, isPool }) => (isPool ? `${node} (${printable(device)})` : node) },
   { title: "USED", cell: (disk) => `${percentUsed(disk)} %`, right: true },
   { title: "FREE", cell: ({ freeBytes }) => bytesText(freeBytes), right: true },
   { title: "AETHER", cell: ({ parts }) => bytesText(sumBytes(parts)), right: true },

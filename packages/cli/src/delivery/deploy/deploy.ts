@@ -7,7 +7,7 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { listReleaseControls } from "@aether/core/internal/delivery/release/route-ports";
-import { listRouteOptions } from "@aether/core/internal/delivery/routing/features";
+import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
@@ -173,8 +173,9 @@ async function buildRequest(blueprint: Blueprint, connection: Connection, call: 
   }
   const jobs = [];
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinPart(job)));
-  const routeKeys = listRouteOptions({ routes: services.flatMap(({ content }) => content.routes) });
-  await requireFeature(connection.api, "routeOptions", ...routeKeys);
+  const routes = services.flatMap(({ content }) => content.routes);
+  await requireFeature(connection.api, "routeOptions", ...listRouteOptions({ routes }));
+  await requireFeature(connection.api, "preflights", ...listPreflightKeys({ routes }));
   if (jobs.length > 0) await requireFeature(connection.api, "applicationJobs", "[[jobs]]");
   if (blueprint.renames !== undefined) await requireFeature(connection.api, "renames", "renamed_from");
   await requireFeature(

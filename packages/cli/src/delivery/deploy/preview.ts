@@ -44,6 +44,7 @@ function routeLine(route: Route): string {
     route.redirectHttps ? "redirects to https" : [],
     route.redirectHost === undefined ? [] : `redirects to ${route.redirectHost}`,
     route.stripPrefix ? "strips its path" : [],
+    route.preflightOrigins === undefined ? [] : `preflights of ${route.preflightOrigins.join(" ")}`,
     route.protocol ?? [],
   ].flat();
   return `${routeText(route)}${route.tls === undefined ? "" : " with TLS"}${does.length === 0 ? "" : ` (${does.join(", ")})`}`;

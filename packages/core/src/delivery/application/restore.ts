@@ -28,7 +28,7 @@ import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { listReleaseControls } from "../release/route-ports.ts";
 import { splitRefusal } from "./split-restore.ts";
-import { listRouteOptions } from "../routing/features.ts";
+import { listPreflightKeys, listRouteOptions } from "../routing/features.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import { Desired, ServiceOrderBegun, ServiceRemovalOrdered, ServiceRestored, ServiceSlotsStopped } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
@@ -150,6 +150,7 @@ function listUsedFeatures(wanted: Wanted): readonly Feature[] {
   if (Object.keys(originOf(wanted)).length > 0) used.push("applicationCopies");
   if (!release) return used;
   if (listReleaseControls(release).length > 0) used.push("routeControls");
+  if (listPreflightKeys(release).length > 0) used.push("preflights");
   if (listRouteOptions(release).length > 0) used.push("routeOptions");
   return [...used, ...listCheckedUses(release.spec).map(({ feature }) => feature)];
 }

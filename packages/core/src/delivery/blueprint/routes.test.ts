@@ -40,6 +40,9 @@ it.each([
   ['allow = ["10.0.0.0/33"]', /IP addresses or networks/],
   ["allow = []", /1 to 64/],
   ['password_secret = "${secrets:a}"', /secret/],
+  ['preflight_origins = ["https://a.test"]', /no password_secret/],
+  ['password_secret = "a", preflight_origins = ["https://a.test/"]', /without a path/],
+  ['password_secret = "a", preflight_origins = ["https://a.test:443"]', /default port/],
   ['port = 22, password_secret = "a"', /TCP route has only/],
   ['error_page = "./empty.html"', /empty.html is empty/],
   ['redirect_host = "https://shop.test"', /without scheme/],
@@ -66,9 +69,23 @@ it("warns of a route that leads to the first port although another is of its kin
 });
 
 it("writes guards and pages back as they were written", () => {
-  const parsed = parse(`routes = [{ to = "http", allow = ["::1"], password_secret = "staff", error_html = "<p>$\${env:A}" }]`);
+  const parsed = parse(
+    `routes = [{ to = "http", allow = ["::1"], password_secret = "staff", preflight_origins = ["http://a:81"], error_html = "<p>$\${env:A}" }]`,
+  );
   const services = "ok" in parsed ? parsed.ok.services.map((one) => declaredService(one, toSpec(one.workload.file, {}))) : [];
   expect(writeBlueprint({ services }, { nameOf: () => "" })).toMatchObject({
-    services: [{ routes: [{ to: "http", allow: ["::1"], password_secret: "staff", error_html: "<p>$${env:A}" }] }],
+    services: [
+      {
+        routes: [
+          {
+            to: "http",
+            allow: ["::1"],
+            password_secret: "staff",
+            preflight_origins: ["http://a:81"],
+            error_html: "<p>$${env:A}",
+          },
+        ],
+      },
+    ],
   });
 });

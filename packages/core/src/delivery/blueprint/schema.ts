@@ -14,7 +14,19 @@ import { key } from "../../config/toml/keys.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/spec/keys/values.ts";
-import { Host, HostName, Networks, networksMax, Page, pageBytesMax, Path, PasswordSecret, PortName } from "../routing/spec.ts";
+import {
+  Host,
+  HostName,
+  Networks,
+  networksMax,
+  Page,
+  pageBytesMax,
+  Path,
+  Origins,
+  originsMax,
+  PasswordSecret,
+  PortName,
+} from "../routing/spec.ts";
 
 const weekMs = 7 * 86_400_000;
 const time = (minMs: number) => is.duration(minMs, weekMs);
@@ -197,6 +209,12 @@ export const routeKeys = {
     '"shop/visitors"',
     "no password",
     "Visitors must log in as one of this secret's lines `USER:PASSWORD`.",
+  ),
+  preflight_origins: key(
+    is.value(Origins, `1 to ${originsMax} origins in lower case, without a path or a default port`),
+    '["https://app.example.com"]',
+    "none",
+    "With `password_secret`: the entrance answers the CORS preflights of these sites without the password.",
   ),
   error_page: key(is.location, '"./error.html"', "a line of text", "An HTML file that is shown when no instance answers."),
   error_html: key(html, '"<h1>Sorry</h1>"', "none", "Instead: that page itself."),

@@ -143,6 +143,17 @@ function buildHttpRoute(reader: WorkloadReader, keys: HttpKeys, path: Path): Htt
   if (tls !== undefined && host === anyHost && !reader.isBroken([...path, "host"]))
     reader.fault([...path, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
 
+  if (
+    keys.preflight_origins !== undefined &&
+    keys.password_secret === undefined &&
+    !reader.isBroken([...path, "password_secret"])
+  )
+    reader.fault(
+      [...path, "preflight_origins"],
+      "the route has no password_secret",
+      "remove this key: preflights reach the instances",
+    );
+
   const errorPage = readPage(reader, keys, "error", path);
   const maintenancePage = readPage(reader, keys, "maintenance", path);
   return {
@@ -178,6 +189,7 @@ const toRouteOptions = (keys: HttpKeys): Partial<HttpRoute> => ({
   ...(keys.strip_prefix === true && { stripPrefix: true }),
   ...(keys.protocol !== undefined && keys.protocol !== "http" && { protocol: keys.protocol }),
   ...(keys.password_secret !== undefined && { passwordSecret: keys.password_secret }),
+  ...(keys.preflight_origins !== undefined && { preflightOrigins: keys.preflight_origins }),
 });
 
 /**

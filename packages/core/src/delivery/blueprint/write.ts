@@ -109,6 +109,7 @@ function routeKeysOf(route: Route): object {
     to: route.to,
     allow: route.allow,
     password_secret: route.passwordSecret,
+    preflight_origins: route.preflightOrigins,
     error_html: route.errorPage,
     maintenance_html: route.maintenancePage,
   };

@@ -9,6 +9,7 @@ import type { World } from "../../kernel/world.ts";
 export const routingNeeds = {
   options: "level6",
   controls: "level7",
+  preflights: "preflights",
   pages: "pages",
   haproxy: "haproxy",
   cloud: "cloud",

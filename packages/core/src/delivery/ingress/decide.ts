@@ -15,6 +15,7 @@ import { listEntranceOptions } from "./limits.ts";
 import { distrustsItsBalancer, trustReason, type EntranceSettings } from "./settings.ts";
 import { entrances, entrancesMax, mayServe } from "./state.ts";
 import { hiddenVisitorRefusal, trustedByEntrance } from "./hidden-visitors.ts";
+import type { AgentFeature } from "../../kernel/features.ts";
 
 export const entranceRules = [
   OpenEntrance.decidedBy((world, { id, settings }) => {
@@ -101,19 +102,18 @@ function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejec
       .by(routings, "needs", need)
       .map((routing) => routing.id)
       .toSorted()[0];
-  const routingWithOptions = firstRoutingThatNeeds(routingNeeds.options);
-  const routingWithControls = firstRoutingThatNeeds(routingNeeds.controls);
+  const refuseRoutes = (need: string, feature: AgentFeature): Rejection | undefined => {
+    const routing = firstRoutingThatNeeds(need);
+    return routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${routing}`, feature);
+  };
   const http2Routing = firstRoutingThatNeeds(routingNeeds.haproxy);
   const refusal =
     (flags === ""
       ? undefined
       : (clusterRefusal(world, flags, "entranceOptions") ?? agentRefusal(world, id, flags, "entranceOptions"))) ??
-    (routingWithOptions === undefined
-      ? undefined
-      : agentRefusal(world, id, `the routes of ${routingWithOptions}`, "routeOptions")) ??
-    (routingWithControls === undefined
-      ? undefined
-      : agentRefusal(world, id, `the routes of ${routingWithControls}`, "routeControls"));
+    refuseRoutes(routingNeeds.options, "routeOptions") ??
+    refuseRoutes(routingNeeds.controls, "routeControls") ??
+    refuseRoutes(routingNeeds.preflights, "preflights");
   if (refusal !== undefined) return refusal;
   // Whoever may send a PROXY protocol header can claim any client address.
   if (proxyProtocol === true && trustedProxies.length === 0)

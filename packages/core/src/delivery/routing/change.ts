@@ -21,7 +21,7 @@ import type { World } from "../../kernel/world.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { cloudTlsRefusal } from "./cloud-tls.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
-import { http2Key, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
+import { http2Key, listPreflightKeys, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
 import { pageBytesOf } from "./guards.ts";
 import { isWildcard, wildcardOver, anyHost, isHttp, routeText } from "./plan.ts";
 import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
@@ -238,9 +238,10 @@ export function levelRefusal(world: World, keys: readonly string[], feature: Age
   return clusterRefusal(world, used, feature) ?? ofAgents[0];
 }
 
-/** features.ts lists what needs feature level 6 or 7. For HTTP/2 to instances, each entrance must also run HAProxy. */
+/** features.ts lists what needs a feature level. For HTTP/2 to instances, each entrance must also run HAProxy. */
 function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
   const tooOld =
+    levelRefusal(world, listPreflightKeys(routing), "preflights") ??
     levelRefusal(world, listRouteControls(routing), "routeControls") ??
     levelRefusal(world, listRouteOptions(routing), "routeOptions");
   if (tooOld !== undefined) return tooOld;

@@ -107,6 +107,15 @@ describe("what an entrance cannot do is refused by name", () => {
     );
   });
 
+  it("an agent of 0.7.0 and preflights, whichever comes first", () => {
+    report("new", "ReportAgent", { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null });
+    const route = { passwordSecret: "visitors", preflightOrigins: ["https://app.test"] };
+    expect(routed("shop", null, route)).toBe("done");
+    expect(open("new")).toMatch(/^feature_level: .*the routes of shop/);
+    expect([routed("shop", null, { passwordSecret: "visitors" }), open("new")]).toEqual(["done", "done"]);
+    expect(routed("shop", null, route)).toMatch(/^feature_level: .*cannot serve preflight_origins/);
+  });
+
   it("an agent of 0.5.0 and new settings", () => {
     expect(open("old", { trustedProxies: [] })).toMatch(/^feature_level: .*--trusted-proxy/);
     expect(open("old", { limits: { headerBytes: 65_536 } })).toMatch(/^feature_level: .*a limit/);

@@ -49,3 +49,7 @@ export function listRouteControls({ routes, sides = [] }: Routed): readonly stri
   // Only a candidate may name a port, while the routes are still the stable release's.
   return keys.length === 0 && targets.length > 0 ? ["a route with to"] : keys;
 }
+
+/** The same for the feature `preflights`. */
+export const listPreflightKeys = ({ routes }: Routed): readonly string[] =>
+  routes.some((route) => "preflightOrigins" in route) ? ["preflight_origins"] : [];

@@ -17,7 +17,13 @@ export function isAsStrict(route: Route, other: Route): boolean {
 /** The route with each guard that `source` has. It keeps a guard that `source` lacks. */
 export function withGuardsOf(route: Route, source: Route | undefined): Route {
   const passwordSecret = source && passwordSecretOf(source);
-  return { ...route, ...(source?.allow && { allow: source.allow }), ...(passwordSecret !== undefined && { passwordSecret }) };
+  const preflightOrigins = source && isHttp(source) ? source.preflightOrigins : undefined;
+  return {
+    ...route,
+    ...(source?.allow && { allow: source.allow }),
+    ...(passwordSecret !== undefined && { passwordSecret }),
+    ...(preflightOrigins && { preflightOrigins }),
+  };
 }
 
 /** The full paths of the secrets with the routes' passwords, ascending. */

@@ -41,6 +41,13 @@ export const pageBytesMax = 12_288;
 export const PortName = matching(/^[\w-]{1,64}$/, "the name of a port");
 export const Networks = listOf(Network, networksMax).check(Schema.isMinLength(1, { expected: "at least one network" }));
 export const PasswordSecret = matching(/^(?=.{1,200}$)[A-Za-z0-9][\w.-]*(?:\/\w[\w.-]*)*$/, "the path of a secret");
+/** Spelled as browsers send it, since entrances compare the text. They leave out the scheme's own port. */
+const Origin = matching(
+  new RegExp(`^(?=.{1,270}$)(?!http:.*:80$|https:.*:443$)[a-z][a-z0-9+.-]*://${dnsName}(?::[1-9][0-9]{0,4})?$`),
+  "an origin in lower case, without a path or a default port, such as https://app.example.com",
+);
+export const originsMax = 16;
+export const Origins = listOf(Origin, originsMax).check(Schema.isMinLength(1, { expected: "at least one origin" }));
 export const Page = Schema.String.check(
   Schema.makeFilter((html) =>
     html !== "" && !html.includes("\0") && new TextEncoder().encode(html).length <= pageBytesMax
@@ -75,6 +82,8 @@ export const HttpRoute = Schema.Struct({
   /** Shown when the proxy gets no answer from an instance. */
   errorPage: Schema.optionalKey(Page),
   maintenancePage: Schema.optionalKey(Page),
+  /** The entrance answers their CORS preflights, which never carry the password. Feature level 8. */
+  preflightOrigins: Schema.optionalKey(Origins),
 });
 export type HttpRoute = typeof HttpRoute.Type;
 export const TcpRoute = Schema.Struct({ port: Port, ...controlFields });

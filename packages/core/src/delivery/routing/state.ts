@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
-import { hasCloudTls, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
+import { hasCloudTls, listPreflightKeys, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
 import { pageBytesOf, passwordPathsOf } from "./guards.ts";
 import { wildcardOver, isHttp } from "./plan.ts";
 import type { Maintenance, Routing, RoutingReport } from "./spec.ts";
@@ -35,6 +35,7 @@ export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant"
     wildcard: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => wildcardOver(host)))],
     needs: (row) => [
       ...(listRouteOptions(row.routing).length > 0 ? [routingNeeds.options] : []),
+      ...(listPreflightKeys(row.routing).length > 0 ? [routingNeeds.preflights] : []),
       ...(usesHttp2(row.routing) ? [routingNeeds.haproxy] : []),
       ...(usesRouteControls(row) ? [routingNeeds.controls] : []),
       ...(row.routing.routes.some(hasCloudTls) ? [routingNeeds.cloud] : []),

@@ -13,10 +13,11 @@ const Part = Schema.Struct({
 });
 export type Part = typeof Part.Type;
 
-/** A file system. `path` is one of Aether's folders on it. */
+/** A file system. `path` is one of Aether's folders on it. For a pool of ZFS or LVM, `path` is its name in words. */
 const DiskContents = Schema.Struct({
   device: Schema.String,
   path: Schema.String,
+  isPool: Schema.optionalKey(Schema.Literal(true)),
   totalBytes: Count,
   usedBytes: Count,
   freeBytes: Count,

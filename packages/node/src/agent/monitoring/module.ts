@@ -3,11 +3,11 @@ import { diskContentsTopic } from "@aether/core/internal/monitoring/disk-content
 import type { AgentModule } from "../module-contract.ts";
 import type { DiskMeter } from "./disk-contents/disk-meter.ts";
 
-export const monitoringModule: AgentModule = ({ options }) => {
+export const monitoringModule: AgentModule = ({ options, work }) => {
   let meter: DiskMeter | undefined;
   async function measureDisks() {
     const { openAgentMeter } = await import("./disk-contents/agent-contents.ts");
-    meter ??= openAgentMeter(options.folder.path);
+    meter ??= openAgentMeter(options.folder.path, work.pools);
     return meter.read();
   }
   return {

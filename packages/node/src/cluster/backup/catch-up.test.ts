@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import { DeleteArtifact, TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { BackedUp, home as cluster } from "@aether/store/internal/backup/testing/backed-up";
 import type { EventStore } from "@aether/store/internal/types";
@@ -159,6 +160,17 @@ describe("a member that lacks what the cluster has recorded", () => {
     ]);
     const packs = (await n2.home.packs.list()).length;
     expect(n2.fetched).toBe(packs);
+  });
+
+  it("says before a restore which builds of that backup are gone", async () => {
+    const digest = `sha256:${"a".repeat(64)}`;
+    const tag = { name: "web", version: "1", file: "web.jar", temporary: false };
+    await n2.n1.ask(TagArtifact.of(digest, { bytes: 5, tag, by: "operator:ops", heldAt: n2.n1.member.now }), memberOf("n1"));
+    const commit = await n2.backUp();
+    await n2.n1.ask(DeleteArtifact.of(digest, { tag: "web:1" }));
+    const planWith = (...held: string[]) => planRestoration({ ...n2.deps, heldArtifacts: async () => new Set(held) }, { commit });
+    expect(await planWith()).toMatchObject({ missingArtifacts: [{ digest, file: "web.jar" }] });
+    expect(await planWith(digest)).not.toHaveProperty("missingArtifacts");
   });
 
   it("has a backup itself when it says that it was made", async () => {

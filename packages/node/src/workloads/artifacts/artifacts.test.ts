@@ -8,8 +8,11 @@ import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-fi
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import { registry } from "@aether/core/internal/registry";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { releaseOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { serveGit } from "@aether/store/internal/git/testing/git-server";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ArtifactFolder } from "../../agent/workloads/artifacts/folder.ts";
 import { collectGarbage, collectMs } from "./controllers.ts";
 import { copyToRemote, remoteSource } from "./remote.ts";
@@ -118,23 +121,31 @@ it("a deposed leader completes no upload", async () => {
   );
 });
 
-it("old builds go by size and by age, but none that has a row or is in the newest backup", async () => {
+it("old builds go by size and by age, but none that is listed, runs, is a rollback or is in the newest backup", async () => {
   const { dir, folder, add, git } = setUp();
   const row = { bytes: 10, touched: 1, tags: [{ name: "a", version: "1", file: "a", temporary: true, uploaded: 1, by: "" }] };
   const world = new MemoryWorld(registry.nouns);
   const put = (noun: string, id: string, content: object) => world.put(noun, { id, version: 1, index: 1, at: 1, row: content });
   const names = new Map<string, string>();
   git("init -b main");
-  for (const name of ["current", "first", "second", "newest"]) {
+  const releases = new Map<string, object>();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const name of ["rollback", "running", "current", "first", "second", "newest"]) {
+    // The cluster was quiet for years before "first" was removed.
+    const date = ["second", "newest"].includes(name) ? undefined : "2020-01-01T00:00:00Z";
+    for (const variable of ["GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE"]) vi.stubEnv(variable, date);
     const id = await add(Buffer.from(name));
     const { path = "", text = "" } = wantedFile(artifact, { id, row }) ?? {};
     names.set(id, name);
+    releases.set(name, { ...releaseOf(1), spec: specOf({}, { artifact: { digest: id, name } }) });
     if (name === "current") put("artifact", id, row);
     rmSync(join(dir, "artifacts"), { recursive: true, force: true });
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);
     for (const line of ["add -A artifacts", `commit -m ${name}`]) git(line);
   }
+  const web = { application: "shop", tenant: null, restored: null, settings: {} };
+  put(services.name, "web", { ...web, stable: releases.get("running"), previous: releases.get("rollback") });
   put("backup", "home", { last: { commit: git("rev-parse HEAD") }, open: null });
   const parts = {
     store: { world },
@@ -152,10 +163,10 @@ it("old builds go by size and by age, but none that has a row or is in the newes
       .toSorted()
       .join();
   };
-  expect(await heldWith({})).toBe("current,first,newest,second");
-  expect(await heldWith({ max_size: "25B" })).toBe("current,newest,second");
-  expect(await heldWith({ age: "9d" })).toBe("current,newest");
-  expect(await heldWith({ max_size: "0B" })).toBe("current,newest");
+  expect(await heldWith({})).toBe("current,first,newest,rollback,running,second");
+  expect(await heldWith({ max_size: "25B" })).toBe("current,newest,rollback,running,second");
+  expect(await heldWith({ age: "9d" })).toBe("current,newest,rollback,running");
+  expect(await heldWith({ max_size: "0B" })).toBe("current,newest,rollback,running");
   await heldWith({});
-  expect(service.backedUp.size, "what is gone is not fetched again").toBe(2);
+  expect(service.backedUp.size, "what is gone is not fetched again").toBe(4);
 });

@@ -12,8 +12,8 @@ import { ownPace } from "@aether/store/internal/pace";
 export interface BackedUpArtifact {
   readonly digest: string;
   readonly bytes: number;
-  /** The time of the newest backup that names it. */
-  readonly namedAtMs: number;
+  /** The time of the first backup without it, or else of the newest. In a quiet cluster, the last backup with it can be months older. */
+  readonly namedUntilMs: number;
   readonly isInNewestBackup: boolean;
 }
 
@@ -21,16 +21,22 @@ export interface BackedUpArtifact {
 export async function listBackedUpArtifacts(repository: Repository, signal: AbortSignal): Promise<readonly BackedUpArtifact[]> {
   const found = new Map<string, BackedUpArtifact>();
   const steps = new Steps(ownPace(), signal);
-  let newer: string | null = null;
+  let newer: { readonly tree: string; readonly at: number } | null = null;
   for await (const { commit } of repository.log(Infinity)) {
-    for await (const { path, to } of changedFiles(repository, newer, commit.tree, (name) => name === artifactBackup.folder)) {
+    const changes = changedFiles(repository, newer?.tree ?? null, commit.tree, (name) => name === artifactBackup.folder);
+    for await (const { path, to } of changes) {
       if (to === null) continue;
       const { id, wanted } = parseThing(registry, path, await readBlobText(repository, to));
       if (isDesiredArtifact(wanted) && !found.has(id))
-        found.set(id, { digest: id, bytes: wanted.bytes, namedAtMs: 1_000 * commit.at, isInNewestBackup: newer === null });
+        found.set(id, {
+          digest: id,
+          bytes: wanted.bytes,
+          namedUntilMs: 1_000 * (newer ?? commit).at,
+          isInNewestBackup: newer === null,
+        });
       if (steps.due) await steps.rest();
     }
-    newer = commit.tree;
+    newer = commit;
     if (steps.due) await steps.rest();
   }
   return [...found.values()];
@@ -45,7 +51,7 @@ export function selectKeptBuilds(
   const kept: BackedUpArtifact[] = [];
   let room = bytesMax;
   for (const build of builds) {
-    const isAllowed = nowMs - build.namedAtMs <= ageMs && build.bytes <= room;
+    const isAllowed = nowMs - build.namedUntilMs <= ageMs && build.bytes <= room;
     if (isAllowed) room -= build.bytes;
     if (isAllowed || build.isInNewestBackup) kept.push(build);
   }

@@ -86,6 +86,33 @@ for (const proxy of proxyKinds)
       expect(written).not.toMatch(/sesame|YW5uOm9wZW4/);
     });
 
+    it("answers the preflight of a listed origin itself, and lets nothing else pass the password", async () => {
+      const origin = "https://app.test";
+      site.rig.secrets.set("callers", "ann:one");
+      await site.serve([{ ...root, passwordSecret: "callers", preflightOrigins: [origin], allow: ["127.0.0.1"] }]);
+      await expect.poll(() => site.status("/")).toBe(401);
+      const preflight = { origin, "access-control-request-method": "PUT" };
+      const ask = (headers: Record<string, string>, localAddress = "127.0.0.1") =>
+        site.get("/", { method: "OPTIONS", headers, localAddress });
+      expect(await ask({ ...preflight, "access-control-request-headers": "authorization,content-type" })).toMatchObject({
+        status: 200,
+        body: "",
+        headers: {
+          "access-control-allow-origin": origin,
+          "access-control-allow-methods": "PUT",
+          "access-control-allow-headers": "authorization,content-type",
+          "access-control-allow-credentials": "true",
+        },
+      });
+      expect((await ask(preflight)).status).toBe(200);
+      expect((await ask(preflight, "127.0.0.2")).status).toBe(403);
+      for (const other of [`${origin}.example`, `${origin}:8443`, "http://app.test", ""])
+        expect((await ask({ ...preflight, origin: other })).status).toBe(401);
+      expect((await ask({ origin })).status).toBe(401);
+      expect(await site.status("/", preflight)).toBe(401);
+      expect(await site.who("/", { origin, ...login("ann:one") })).toBe("a");
+    });
+
     it("follows a changed secret, also through a restart without members, and is closed without the secret", async () => {
       const { rig } = site;
       const serveRevision = (revision: number) =>

@@ -2,7 +2,8 @@
  * A route's *gate* is what a proxy checks after the route's redirects and before it chooses a side. The first step that fails answers:
  * 1. the path's spelling (400), if the service's routes have different guards;
  * 2. the visitor's address (403);
- * 3. the password (401), or 503 while the entrance does not have the passwords;
+ * 3. the password (401), or 503 while the entrance does not have the passwords. The proxy itself answers the CORS preflight of a
+ *    listed origin: anybody can send one, and a program that ignores the method would answer with its page;
  * 4. the service's maintenance (503). It comes last, so that strangers do not see the page of a private site.
  *
  * No side counts these answers. `builtin/gate.ts` and `haproxy/gate-rules.ts` carry the steps out.
@@ -19,6 +20,7 @@ export interface Gate {
   readonly shadows?: readonly Shadow[];
   readonly allow?: readonly string[];
   readonly credentials?: Credentials | "unavailable";
+  readonly preflightOrigins?: readonly string[];
   readonly maintenance?: { readonly retryAfterS: number; readonly allow: readonly string[]; readonly page?: string };
   readonly errorPage?: string;
 }
@@ -39,12 +41,13 @@ export function buildGates(
   const { tenant, routes, maintenance } = routing;
   const guarded = routes.filter(isHttp).filter(isGuarded);
   return routes.flatMap((route) => {
-    const { passwordSecret, errorPage, maintenancePage: page }: Partial<HttpRoute> = isHttp(route) ? route : {};
+    const { passwordSecret, preflightOrigins, errorPage, maintenancePage: page }: Partial<HttpRoute> = isHttp(route) ? route : {};
     const stricter = guarded.filter((other) => !isAsStrict(route, other));
     const gate: Gate = {
       ...(isHttp(route) && stricter.length > 0 && { shadows: stricter.flatMap((other) => shadowOn(route, other) ?? []) }),
       ...(route.allow && { allow: route.allow }),
       ...(passwordSecret !== undefined && { credentials: credentialsAt(inTenant(passwordSecret, tenant)) }),
+      ...(preflightOrigins && { preflightOrigins }),
       ...(maintenance && {
         maintenance: {
           retryAfterS: Math.ceil(maintenance.retryAfterMs / 1_000),

@@ -44,3 +44,13 @@ export const proxyTimesMs = {
   tunnel: defaultLimits.tunnelMs,
 };
 export const retriesMax = 3;
+
+/** The headers of the answer to a CORS preflight. Each of `echoed` repeats a header of the request. */
+export const preflightHeaders = {
+  fixed: { "access-control-allow-credentials": "true", "access-control-max-age": "600", "cache-control": "no-store" },
+  echoed: {
+    "access-control-allow-origin": "origin",
+    "access-control-allow-methods": "access-control-request-method",
+    "access-control-allow-headers": "access-control-request-headers",
+  },
+} as const;

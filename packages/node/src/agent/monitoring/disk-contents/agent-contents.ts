@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ContentKind } from "@aether/core/internal/monitoring/disk-contents/protocol";
 import { listFolder } from "@aether/system/internal/durable-file";
+import type { StoragePools } from "../../storage/pools/storage-pools.ts";
 import { dockerImages } from "../../workloads/runtime/container/docker/images.ts";
 import { podmanImages } from "../../workloads/runtime/container/podman-images.ts";
 import { DiskMeter, type Content, type Listing } from "./disk-meter.ts";
@@ -16,18 +17,25 @@ const folderKinds = new Map<string, ContentKind>([
   ["releases", "releases"],
 ]);
 
-export const openAgentMeter = (dataDir: string): DiskMeter => new DiskMeter(() => listContents(dataDir));
+export const openAgentMeter = (dataDir: string, pools: StoragePools): DiskMeter =>
+  new DiskMeter(() => listContents(dataDir, pools));
 
-async function listContents(dataDir: string): Promise<Listing> {
+async function listContents(dataDir: string, pools: StoragePools): Promise<Listing> {
   const names = await listFolder(dataDir);
   const contents = names
     .filter((name) => name !== "tasks" && name !== "volumes")
     .map((name): Content => ({ kind: folderKinds.get(name) ?? "other", path: join(dataDir, name) }));
   for (const placement of await listFolder(join(dataDir, "tasks")))
     contents.push({ kind: "instances", name: placement.replace(/\..*/, ""), path: join(dataDir, "tasks", placement) });
-  for (const name of await listFolder(join(dataDir, "volumes")))
-    contents.push(classifyVolumeFolder(join(dataDir, "volumes"), name));
-  const faults: string[] = [];
+  const pooled = pools.contents;
+  const faults = [...pooled.faults];
+  for (const root of [join(dataDir, "volumes"), ...pools.volumeRoots]) {
+    try {
+      for (const name of await listFolder(root)) contents.push(classifyVolumeFolder(root, name));
+    } catch (error) {
+      faults.push(`its volumes in ${root} were not measured: ${errorText(error)}`);
+    }
+  }
   // The agent asks no engine that it has not used.
   for (const store of [podmanImages, dockerImages].filter(({ folder }) => names.includes(folder))) {
     try {
@@ -36,7 +44,7 @@ async function listContents(dataDir: string): Promise<Listing> {
       faults.push(`its container images were not measured: ${errorText(error)}`);
     }
   }
-  return { contents, faults };
+  return { contents, disks: pooled.disks, faults };
 }
 
 /** A volume's folder has companions, named ID@PURPOSE. */

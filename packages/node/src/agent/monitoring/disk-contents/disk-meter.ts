@@ -17,6 +17,8 @@ export interface Content {
 
 export interface Listing {
   readonly contents: readonly Content[];
+  /** Those that need no walk. */
+  readonly disks?: readonly DiskContents[];
   readonly faults: readonly string[];
 }
 
@@ -52,7 +54,7 @@ export class DiskMeter {
   }
 }
 
-async function measureContents({ contents, faults }: Listing): Promise<Measurement> {
+async function measureContents({ contents, faults, disks: measured = [] }: Listing): Promise<Measurement> {
   const sizes = await measureFolders(contents.flatMap(({ path, bytes }) => (bytes === undefined ? path : [])));
   const byDevice = new Map<number, { readonly path: string; readonly parts: Part[] }>();
   const unmeasured: string[] = [];
@@ -65,7 +67,7 @@ async function measureContents({ contents, faults }: Listing): Promise<Measureme
     disk.parts.push({ ...content, bytes: bytes ?? 0 });
     byDevice.set(place.device, disk);
   }
-  const disks: DiskContents[] = [];
+  const disks = [...measured];
   for (const [device, { path, parts }] of byDevice) {
     const { blocks, bfree, bavail, bsize } = await statfs(path);
     const space = { totalBytes: blocks * bsize, usedBytes: (blocks - bfree) * bsize, freeBytes: bavail * bsize };

@@ -1,5 +1,10 @@
+import { randomBytes } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { openAgentMeter } from "../../monitoring/disk-contents/agent-contents.ts";
 import { refuseIfLow } from "../backup/disk-space-guard.ts";
 import type { Pool, VolumeContent } from "../drivers/content.ts";
 import { StoragePools } from "./storage-pools.ts";
@@ -52,4 +57,22 @@ it("a snapshot that would grow is refused in the reserve", async () => {
   const driver = { measurePool: async () => ({ ...tank, freeBytes: 99 }) } as VolumeContent;
   await expect(refuseIfLow(driver, { driver: "qcow2" })).rejects.toThrow("tank has 99 B free, less than its reserve of 100 B");
   await refuseIfLow(driver, { driver: "folder" });
+});
+
+it("the view of the node's disks has its pools and locations, and names a pool that cannot be measured", async () => {
+  const location = mkdtempSync(join(tmpdir(), "aether-location-"));
+  onTestFinished(() => rmSync(location, { recursive: true }));
+  mkdirSync(join(location, "aether-volumes/wiki.0.data"), { recursive: true });
+  writeFileSync(join(location, "aether-volumes/wiki.0.data/file"), randomBytes(8_192));
+  const { pools, offerAfter } = watch({ "db.0.data": order(300), "wiki.0.data": { ...order(1), driver: "folder", location } });
+  await offerAfter({ usedBy: new Map([["db.0.data", 120]]) });
+  const meter = openAgentMeter(join(location, "agent"), pools);
+  await expect
+    .poll(async () => (await meter.read()).disks, { timeout: 20_000 })
+    .toMatchObject([
+      { path: "tank", isPool: true, usedBytes: 400, parts: [{ kind: "volume", name: "db.0.data", bytes: 120 }] },
+      { parts: [{ kind: "volume", name: "wiki.0.data" }] },
+    ]);
+  await offerAfter(() => Promise.reject(new Error("not imported")));
+  expect(pools.contents).toEqual({ disks: [], faults: ["its zfs pool was not measured: not imported"] });
 });

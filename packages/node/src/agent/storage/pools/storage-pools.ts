@@ -2,10 +2,12 @@
  * Measures the node's storage pools in the background: for bids, for `node show`, and for the report that one is running full
  * (docs/internals/storage/disk-drivers.md#storage-pools). A pool's key is "zfs", "lvm", a location, or "data" for the disk of the data folder.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { PoolFault } from "@aether/core/internal/cluster/agent/events";
 import type { StoragePool, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
+import { sumParts } from "@aether/core/internal/monitoring/disk-contents/protocol";
+import type { DiskContents, Measurement } from "@aether/core/internal/monitoring/disk-contents/routes";
 import { isHeldBy, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { Offer, PoolSupply } from "@aether/core/internal/workloads/bid/protocol";
 import { parseStorageKey, snapshotPoolOf, storagePoolOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
@@ -98,13 +100,39 @@ export class StoragePools {
     return distinct.length === 0 ? {} : { storagePools: distinct.slice(0, listedMax) };
   }
 
+  /** The folders that hold the volumes at locations. */
+  get volumeRoots(): readonly string[] {
+    return [...new Set(this.#held().flatMap(([id, order]) => foldersOf(id, order).map((folder) => dirname(folder))))];
+  }
+
+  /** What fills the pools of ZFS and LVM, by their last readings. */
+  get contents(): Pick<Measurement, "disks" | "faults"> {
+    const disks: DiskContents[] = [];
+    const faults: string[] = [];
+    for (const key of [...this.#keysInUse()].filter((each) => each in settings)) {
+      const { pool, fault = "it has not answered yet" } = this.#readings.get(key) ?? {};
+      if (pool === undefined) {
+        faults.push(`its ${key} pool was not measured: ${fault}`);
+        continue;
+      }
+      const { name, totalBytes, freeBytes } = pool;
+      const parts = this.#heldIn(pool).map(([id, order]) => ({
+        kind: "volume",
+        name: id,
+        bytes: Math.round(bytesIn(pool, id, order) ?? 0),
+      }));
+      const space = { totalBytes, freeBytes, usedBytes: totalBytes - freeBytes };
+      disks.push({ device: key, path: name, isPool: true, ...space, parts: sumParts(parts) });
+    }
+    return { disks, faults };
+  }
+
   /** The leader subtracts the sizes of the volumes, so what they use of those sizes is added back. Snapshots count as used. */
   #supplyOf(key: string): PoolSupply {
     const pool = this.#readings.get(key)?.pool;
     if (pool === undefined) return { name: key, capacity: "unknown" };
     const usedBy = (id: string, order: VolumeOrder): number =>
-      pool.usedBy.get(order.driver === "drbd" ? `drbd_${id}` : id) ??
-      foldersOf(id, order).reduce((sum, folder) => sum + (this.#folderBytes.get(folder) ?? 0), 0);
+      bytesIn(pool, id, order) ?? foldersOf(id, order).reduce((sum, folder) => sum + (this.#folderBytes.get(folder) ?? 0), 0);
     const ours = this.#heldIn(pool).reduce((sum, [id, order]) => sum + Math.min(order.sizeBytes, usedBy(id, order)), 0);
     return { name: pool.name, capacity: Math.max(0, Math.min(pool.totalBytes, pool.freeBytes + ours) - pool.reserveBytes) };
   }
@@ -157,6 +185,9 @@ export class StoragePools {
   #heldIn = ({ name }: Pool) =>
     this.#held().filter(([, order]) => this.#readings.get(storagePoolOf(order) ?? "")?.pool?.name === name);
 }
+
+const bytesIn = ({ usedBy }: Pool, id: string, { driver }: VolumeOrder): number | undefined =>
+  usedBy.get(driver === "drbd" ? `drbd_${id}` : id);
 
 const storageIn = (key: string): Storage =>
   key === "zfs" || key === "lvm" ? { driver: key } : { driver: "folder", ...(key !== "data" && { location: key }) };

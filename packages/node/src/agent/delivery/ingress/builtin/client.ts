@@ -1,6 +1,6 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
 import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
-import { listRouteOptions } from "@aether/core/internal/delivery/routing/features";
+import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
@@ -61,6 +61,7 @@ export class BuiltinProxy implements ProxyProgram {
 
 function levelOf({ settings, routings, gates }: ProxyTable): number {
   const all = Object.values(routings);
+  if (all.some((one) => listPreflightKeys(one).length > 0)) return levelFor("preflights");
   if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return levelFor("routeControls");
   if (listEntranceOptions(settings).length > 0) return levelFor("entranceOptions");
   return levelFor(all.some((one) => listRouteOptions(one).length > 0) ? "routeOptions" : "entrances");

@@ -4,7 +4,7 @@ import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { isInSubnet, type Subnet } from "@aether/core/internal/kernel/ip";
 import type { Gate } from "../gates.ts";
 import { parseNetworks, parseVisitor } from "../networks.ts";
-import { ownAnswers, pageType, passwordChallenge } from "../own-paths.ts";
+import { ownAnswers, pageType, passwordChallenge, preflightHeaders } from "../own-paths.ts";
 import { digestOfToken } from "../passwords.ts";
 import { canonicalPrefix, isAmbiguous } from "../path-spelling.ts";
 import type { OwnAnswer } from "./router.ts";
@@ -30,11 +30,13 @@ export class GateCheck {
   admitsConnection = (address: string): boolean => admits(this.#allowed, address) && admits(this.#allowedInMaintenance, address);
 
   /** Undefined: the request passes. */
-  validateRequest({ headers }: IncomingMessage, visit: Visit): OwnAnswer | undefined {
-    const { credentials, maintenance } = this.gate;
+  validateRequest({ method, headers }: IncomingMessage, visit: Visit): OwnAnswer | undefined {
+    const { credentials, preflightOrigins, maintenance } = this.gate;
     if (this.#isMisspelled(visit)) return { status: 400, text: `${ownAnswers.ambiguousPath}\n` };
     if (!admits(this.#allowed, visit.address)) return { status: 403, text: `${ownAnswers.forbidden}\n` };
     if (credentials === "unavailable") return { status: 503, text: `${ownAnswers.noPasswords}\n` };
+    const isPreflight = method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
+    if (isPreflight && preflightOrigins?.includes(headers.origin ?? "") === true) return answerPreflight(headers);
     if (credentials !== undefined) {
       const token = /^basic +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
       if (!credentials.digests.includes(digestOfToken(token, credentials.salt)))
@@ -52,6 +54,15 @@ export class GateCheck {
     const hosts = ["", name, wildcardOver(name)];
     return isAmbiguous(path) || shadows.some(({ host, prefix }) => hosts.includes(host) && canonical.startsWith(prefix));
   }
+}
+
+function answerPreflight(asked: IncomingMessage["headers"]): OwnAnswer {
+  const headers: Record<string, string> = { ...preflightHeaders.fixed };
+  for (const [name, source] of Object.entries(preflightHeaders.echoed)) {
+    const value = asked[source];
+    if (value !== undefined) headers[name] = value;
+  }
+  return { status: 200, text: "", headers };
 }
 
 function admits(networks: readonly Subnet[] | undefined, address: string): boolean {

@@ -61,7 +61,7 @@ class BuiltinServer {
 
   obey(order: Order): unknown {
     // The feature level of the tables that this proxy understands. A proxy outlives upgrades, so a newer agent asks for it.
-    if (order.t === "level") return 7;
+    if (order.t === "level") return 8;
     if (order.t === "apply") return this.#apply(order.table);
     if (order.t === "draining") return this.#router.draining();
     if (order.t === "cut") return this.#router.cut(order.cut);

@@ -5,7 +5,7 @@
  */
 import type { Gate } from "../gates.ts";
 import { parseNetworks } from "../networks.ts";
-import { ownAnswers, pageType, passwordChallenge } from "../own-paths.ts";
+import { ownAnswers, pageType, passwordChallenge, preflightHeaders } from "../own-paths.ts";
 import { spellingPatterns } from "../path-spelling.ts";
 import { digestOf } from "../sticky-sessions.ts";
 import { toOneLine } from "./one-line-page.ts";
@@ -13,20 +13,22 @@ import { cfg } from "./template.ts";
 
 type GateMaps = Readonly<Record<"gates" | "pages", Map<string, string>>>;
 
-const steps = { spelling: "s", allow: "a", closed: "c", password: "p", maintenance: "m" };
+const steps = { spelling: "s", allow: "a", closed: "c", preflight: "o", password: "p", maintenance: "m" };
 
 const hex = (bytes: string): string => Buffer.from(bytes, "latin1").toString("hex").toUpperCase();
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 /** Adds the gate's rows to the maps, and returns the fields for its route's row. */
 export function addGate(gate: Gate, maps: GateMaps): string {
-  const { shadows, allow, credentials, maintenance, errorPage } = gate;
+  const { shadows, allow, credentials, preflightOrigins, maintenance, errorPage } = gate;
   const known = credentials === "unavailable" ? undefined : credentials;
   const id = digestOf(JSON.stringify(gate));
   const keysByStep = {
     [steps.spelling]: shadows?.map(({ host, prefix }) => `${hex(host)}:${hex(prefix)}`),
     [steps.allow]: allow && networkKeys(allow),
     [steps.closed]: credentials === "unavailable" ? [] : undefined,
+    // Keys match as prefixes, so the colon keeps a longer name out.
+    [steps.preflight]: preflightOrigins?.map((origin) => `${hex(origin)}:`),
     [steps.password]: known?.digests,
     [steps.maintenance]: maintenance && networkKeys(maintenance.allow),
   };
@@ -79,6 +81,11 @@ export function requestGateRules(): string {
   const misspelled = plainText(ownAnswers.ambiguousPath);
   const loginDigest = `'req.fhdr(authorization),regsub("^basic +",,i),rtrim(=),concat(,txn.secret_salt),sha2(256),hex'`;
   const challenge = `${plainText(ownAnswers.unauthorized)} hdr www-authenticate '${passwordChallenge}'`;
+  const isPreflight = "METH_OPTIONS { req.fhdr(access-control-request-method) -m found }";
+  const permission = [
+    ...Object.entries(preflightHeaders.fixed).map(([name, value]) => `hdr ${name} ${value}`),
+    ...Object.entries(preflightHeaders.echoed).map(([name, source]) => `hdr ${name} %[req.fhdr(${source})]`),
+  ].join(" ");
   const ownPage = `content-type "${pageType}" lf-string %[${maintenancePage},map(pages.map),b64dec]`;
   const notice = `hdr retry-after %[${retryAfter}] hdr cache-control no-store`;
   const inMaintenance = `${has("maintenance")} !${isListed("maintenance", "address")}`;
@@ -100,6 +107,8 @@ export function requestGateRules(): string {
     # An address or a login that cannot be read leaves its variable unset. That matches no key, and so closes the gate.
     http-request return status 403 ${plainText(ownAnswers.forbidden)} if ${has("allow")} !${isListed("allow", "address")}
     http-request return status 503 ${plainText(ownAnswers.noPasswords)} if ${has("closed")}
+    http-request set-var(txn.preflight) req.fhdr(origin),hex,concat(:) if ${has("preflight")} ${isPreflight}
+    http-request return status 200 ${permission} if ${has("preflight")} ${isListed("preflight", "preflight")}
     http-request set-var(txn.secret_salt) ${salt} if ${has("password")}
     http-request set-var(txn.login) ${loginDigest} if ${has("password")}
     http-request return status 401 ${challenge} if ${has("password")} !${isListed("password", "login")}
