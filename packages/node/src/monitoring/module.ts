@@ -80,7 +80,7 @@ export const monitoringModule = defineModule({
     serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
     serve(verdictHandlers, (s) => s);
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
-    serve([rehearsalHandler], (s) => ({ ...s.operations, agents: s.agents }));
+    serve([rehearsalHandler()], (s) => ({ ...s.operations, agents: s.agents }));
     serve(diskContentsHandlers, (s) => s);
     serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
   },

@@ -22,11 +22,12 @@ export async function withWorstCase({ api }: Connection, verdict: Verdict): Prom
   }
 }
 
-function describeWorstCase({ losses, at }: Rehearsal): readonly string[] {
+function describeWorstCase({ losses, untried, at }: Rehearsal): readonly string[] {
   const [worst] = losses
     .flatMap(({ nodes, outcomes }) => outcomes.map((outcome) => ({ ...outcome, node: nodes.join(" ") })))
     .filter(({ verdict }) => verdict !== "serves" && verdict !== "unknown")
     .toSorted(worstOutcomeFirst);
   if (worst === undefined) return [];
-  return [`if ${worst.node} dies, ${worst.application} ${formatVerdict(worst, at)}; see: aether cluster rehearse`];
+  const doubt = untried.length === 0 ? "" : " (not all nodes were tried)";
+  return [`if ${worst.node} dies, ${worst.application} ${formatVerdict(worst, at)}${doubt}; see: aether cluster rehearse`];
 }

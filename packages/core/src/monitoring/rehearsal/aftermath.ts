@@ -1,9 +1,8 @@
 /**
  * Plays the death of some nodes on a draft of the world: silence, fences, and then the scheduler. Without a quorum only the silence happens.
  *
- * Which instance is auctioned first depends on the second in which each node is fenced or lost. So where room is short the scheduler plays
- * twice, with the largest instances first and with the smallest first. If the two plays leave different instances waiting,
- * no room in that pool is certain.
+ * Which instance is auctioned first depends on the second in which each node is fenced or lost. So where room is short, the scheduler plays
+ * in several orders. If the plays leave different instances waiting, no room in that pool is certain.
  */
 import { votersNeeded } from "../../cluster/disruption/quorum-can-spare.ts";
 import { mayVote } from "../../cluster/member/quorum.ts";
@@ -17,7 +16,7 @@ import { auctions } from "../../workloads/auction/state.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { playFences, silence, type Delays } from "./play-fences.ts";
+import { outrunPoolGuard, playFences, silence, type Delays } from "./play-fences.ts";
 import { SchedulerPlay, type Bids } from "./play-scheduler.ts";
 import { Stage } from "./stage.ts";
 
@@ -34,6 +33,8 @@ export interface Aftermath extends Delays {
   readonly contestedPools: ReadonlySet<string>;
 }
 
+const rotationsEffortMax = 5_000;
+
 export function playLoss(registry: Registry, before: World, nodes: readonly string[], bids: Bids, now: number): Aftermath {
   const stage = new Stage(before, registry, now);
   silence(stage, nodes);
@@ -45,9 +46,9 @@ export function playLoss(registry: Registry, before: World, nodes: readonly stri
   ageReplicas(stage, nodes);
   const delays = playFences(stage, nodes);
   const contenders = listContenders(before, displaced);
-  const playIn = (order: readonly string[]) => new SchedulerPlay(stage.branch(), nodes, bids, order).run();
-  const first = playIn(contenders);
-  const plays = first.isComplete && !first.hasRoomInAnyOrder ? [first, playIn(contenders.toReversed())] : [first];
+  const plays = [stage, ...outrunPoolGuard(stage, nodes)].flatMap((fenced) =>
+    playOrders(contenders, (order) => new SchedulerPlay(fenced.branch(), nodes, bids, order).run()),
+  );
   for (const id of plays.flatMap(({ plans }) => [...plans.keys()])) displaced.add(id);
   for (const id of displaced) {
     const waitingCounts = new Set(plays.map(({ plans }) => plans.get(id)?.vacancies.length ?? 0));
@@ -55,6 +56,20 @@ export function playLoss(registry: Registry, before: World, nodes: readonly stri
     if (waitingCounts.size > 1 && pool !== undefined) contestedPools.add(pool);
   }
   return { ...common, ...delays, keepsQuorum: true, plays };
+}
+
+/** The largest first, and the smallest first. If a node has then lacked room, each workload also comes last in both directions. */
+function playOrders(contenders: readonly string[], playIn: (order: readonly string[]) => SchedulerPlay): readonly SchedulerPlay[] {
+  const first = playIn(contenders);
+  if (!first.isComplete || first.hasRoomInAnyOrder) return [first];
+  const plays = [first, playIn(contenders.toReversed())];
+  if (!plays.some((play) => play.hasMetFullNode)) return plays;
+  const rotations = Math.min(contenders.length, rotationsEffortMax / (2 * first.effort));
+  for (let start = 1; start < rotations; start++) {
+    const rotated = [...contenders.slice(start), ...contenders.slice(0, start)];
+    plays.push(playIn(rotated), playIn(rotated.toReversed()));
+  }
+  return plays;
 }
 
 function hasQuorum(world: World): boolean {

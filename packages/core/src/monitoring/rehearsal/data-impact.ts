@@ -1,5 +1,5 @@
 /** What happens to data if the nodes never return. Each volume comes back from where `aether node recover` would take it. */
-import { catalogOf } from "../../storage/backup/state.ts";
+import { showCatalog } from "../../storage/backup/show.ts";
 import { isAwaited } from "../../storage/drbd/order.ts";
 import { peersOf } from "../../storage/drbd/state.ts";
 import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
@@ -25,7 +25,7 @@ export interface DataLoss {
 /** The largest loss first. */
 export function listDataLosses(aftermath: Aftermath, now: number): readonly DataLoss[] {
   return aftermath.nodes
-    .flatMap((node) => aftermath.before.by(volumes, "kept", node))
+    .flatMap((node) => aftermath.silent.by(volumes, "kept", node))
     .filter(({ row }) => row.used)
     .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
     .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));
@@ -35,8 +35,9 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
   const workload = before.get(workloads, workloadOfVolume(before, volume.id));
   const peers = workload?.row.spec.template.peers === undefined ? [] : before.by(placements, "workload", workload.id);
   if (peers.some((peer) => isReady(silent, peer))) return undefined;
+  const { backups, repository } = showCatalog(before, volume.id);
   const { name, source } = planRecovery(showVolume(before, volume, now), {
-    backups: catalogOf(before, volume.id).backups,
+    backups,
     answeringNodes: viewersOf(volume.row).filter((node) => isResponding(silent, node)),
     hasReadyPeers: false,
   });
@@ -55,7 +56,8 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
     }
     case "backup": {
       const improvement = `give ${name} a replica, with replicate_every and max_loss`;
-      return { application, since: source.at, cause: `volume ${name} comes back from its last backup`, improvement };
+      const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
+      return { application, since: source.at, cause: `volume ${name} comes back from its last backup${doubt}`, improvement };
     }
     case "none": {
       const improvement = `back ${name} up: docs/guides/storage/volume-backups.md`;

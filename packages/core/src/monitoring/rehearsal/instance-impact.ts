@@ -78,7 +78,7 @@ function assessSurvivors({ name, ready, workload }: Subject, left: readonly Plac
   const { type, template } = workload.row.spec;
   const hasPrimary = (instances: readonly Placement[]): boolean => instances.some(({ row }) => holdsPrimaryRole(row));
   if (hasPrimary(ready) && !hasPrimary(left)) {
-    const cause = `${name} loses its primary, and its program must choose another`;
+    const cause = `${name} loses its primary with any writes that only it has, and its program must choose another`;
     return [template.peers === undefined ? unknown(cause) : returns(electionMs, cause, null)];
   }
   const count = left.length + replaced;
@@ -99,7 +99,7 @@ function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { 
   }
   if (template.peers !== undefined)
     return waits(
-      `${name} loses the majority of its peers`,
+      `${name} loses the majority of its peers, with any writes that only they have`,
       "run three or five peers that fail apart: aether volume migrate --help",
     );
   if (type === "daemon" || template.stay === true) return waits(`${name} stays on ${where}`, `run ${name} on a further node`);

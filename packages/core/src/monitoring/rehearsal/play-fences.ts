@@ -5,6 +5,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { NodeSuspected } from "../../cluster/member/events.ts";
 import { members } from "../../cluster/member/state.ts";
 import { RecordFenceOff, RecordLeaseExpiry, ReviewFences, StartFenceLevel } from "../../fencing/fence/commands.ts";
+import { FenceProven } from "../../fencing/fence/events.ts";
 import { nextStartTime } from "../../fencing/fence/review.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import type { Step } from "../../fencing/fence/steps.ts";
@@ -47,6 +48,18 @@ export function playFences(stage: Stage, nodes: readonly string[]): Delays {
   }
   stage.now = diedAt + untilFencedMs;
   return { untilLostMs, untilFencedMs };
+}
+
+/**
+ * Nodes are suspected one by one, so a fence may end before the pool's guard sees how many are silent. Its singletons then take room from other
+ * work. Returns a stage for that case, if there is one.
+ */
+export function outrunPoolGuard(stage: Stage, nodes: readonly string[]): readonly Stage[] {
+  const held = nodes.filter((node) => stage.world.get(fences, node)?.row.hold?.hold === "pool");
+  if (held.length === 0) return [];
+  const branch = stage.branch();
+  branch.apply(held.map((node) => FenceProven.of(node, { by: "operator", evidence: "off" })));
+  return [branch];
 }
 
 function proveFence(stage: Stage, node: string): boolean {

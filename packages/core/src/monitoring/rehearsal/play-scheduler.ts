@@ -43,8 +43,7 @@ export class SchedulerPlay {
   readonly #bids: Bids;
   /** The workloads that may still change, in the order of their auctions. */
   readonly #open: Set<string>;
-  /** For each auction that was won, how many nodes had room. */
-  readonly #bidCounts: number[] = [];
+  readonly #won: (typeof AuctionWon.Type)[] = [];
 
   constructor(stage: Stage, lostNodes: readonly string[], bids: Bids, displaced: readonly string[]) {
     this.stage = stage;
@@ -64,7 +63,11 @@ export class SchedulerPlay {
   /** True if each instance had a node for every instance that was placed. One of them is then left for it in any order. */
   get hasRoomInAnyOrder(): boolean {
     const isAllPlaced = [...this.plans.values()].every(({ vacancies }) => vacancies.length === 0);
-    return isAllPlaced && this.#bidCounts.every((count) => count >= this.#bidCounts.length);
+    return isAllPlaced && this.#won.every((auction) => countBids(auction) >= this.#won.length);
+  }
+
+  get hasMetFullNode(): boolean {
+    return this.#won.some(({ others }) => others.some(({ reason, shortBy }) => shortBy !== undefined || reason === "port"));
   }
 
   /** Each step returns whether it has changed something. */
@@ -129,7 +132,7 @@ export class SchedulerPlay {
     );
     this.#obeyStops(events);
     for (const event of events)
-      if (event.type === AuctionWon.type) this.#bidCounts.push(countBids(event as typeof AuctionWon.Type));
+      if (event.type === AuctionWon.type) this.#won.push(event as typeof AuctionWon.Type);
     return events.some(({ type }) => !type.startsWith("Auction")) || (answer as Outcome).served < seekers.length;
   }
 

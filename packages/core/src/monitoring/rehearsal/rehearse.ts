@@ -119,7 +119,12 @@ async function collectBids(
   nodes: readonly string[],
   needs: readonly string[],
 ): Promise<Bids> {
-  const available = nodes.filter((node) => findCandidate(world, node)?.unavailable === null);
-  const asked = available.slice(0, limits.bidders);
+  const available = nodes.flatMap((node) => findCandidate(world, node) ?? []).filter(({ unavailable }) => unavailable === null);
+  // The pools take turns, so that a large one does not use up the limit.
+  const asked = [...Map.groupBy(available, ({ pool }) => pool).values()]
+    .flatMap((ofPool) => ofPool.map(({ name }, turn) => ({ name, turn })))
+    .toSorted((one, other) => one.turn - other.turn)
+    .slice(0, limits.bidders)
+    .map(({ name }) => name);
   return { answers: await askForBids(asked, needs), needs, unasked: available.length - asked.length };
 }

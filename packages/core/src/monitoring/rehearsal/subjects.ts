@@ -1,5 +1,6 @@
 /** What a rehearsal gives verdicts on: each workload that should serve. A service counts through the releases that serve it now. */
 import { computeSides } from "../../delivery/application/sides.ts";
+import { vmRoutes } from "../../delivery/vm-route/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
@@ -33,7 +34,14 @@ export function findSubject(world: World, workload: Workload): Subject | undefin
   const ready = world.by(placements, "workload", workload.id).filter((placement) => isReady(world, placement));
   const service = findOwningService(world, workload);
   if (service === undefined)
-    return { id: workload.id, name: workload.id, application: workload.id, workload, hasRoutes: false, ready };
+    return {
+      id: workload.id,
+      name: workload.id,
+      application: workload.id,
+      workload,
+      hasRoutes: world.countBy(vmRoutes, "workload", workload.id) > 0,
+      ready,
+    };
 
   const { running } = computeSides(world, service);
   const side = running.find((each) => each.workload === workload.id);

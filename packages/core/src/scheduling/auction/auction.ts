@@ -282,8 +282,10 @@ export class WorkloadAuction {
     // An instance that has lost its node must not stay down for the sake of its backups.
     const isDown = pending.seeks === "placement" && pending.serial > 1;
     if (isDown && narrowed !== field && bidding.bids.length === 0) bidding = this.#scoreField(field, pending, demand, keptNode);
+    // Nor does it stay down for the default spread.
+    const mayWaitForSpread = !isDown || this.#spec.spread !== undefined;
     // A trial outlasts a bid. Without this wait, a new node would get none of the work that is first offered to it.
-    const waits = (isPatient && field.awaitsTrial) || this.#mayCrowdNeedlessly(bidding, isPatient);
+    const waits = (isPatient && field.awaitsTrial) || (mayWaitForSpread && this.#mayCrowdNeedlessly(bidding, isPatient));
     return waits ? { ...bidding, bids: [], shortOfRoom: [] } : bidding;
   }
 

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { simulate } from "../../simulation.ts";
 import { unmetSituations } from "../../testing/situations.ts";
 
 it("no rehearsal promises more than the loss then leaves", { timeout: 600_000 }, async () => {
@@ -6,4 +7,11 @@ it("no rehearsal promises more than the loss then leaves", { timeout: 600_000 },
     (name) => `workloads.rehearsed.${name}`,
   );
   expect(await unmetSituations({ rehearsals: true }, 25, wanted)).toEqual([]);
+});
+
+it.each([
+  ["a fence ends before the pool's guard holds it", 240],
+  ["only a third order of auctions leaves an instance without room", 286],
+])("nor does one where %s", { timeout: 120_000 }, async (_situation, seed) => {
+  expect((await simulate({ seed, rehearsals: true })).violation).toBeNull();
 });

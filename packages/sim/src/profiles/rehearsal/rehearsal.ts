@@ -5,6 +5,9 @@
 import { LockFencing, SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
 import { rehearse } from "@aether/core/internal/monitoring/rehearsal/rehearse";
 import type { Loss } from "@aether/core/internal/monitoring/rehearsal/routes";
+import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { SetPool } from "@aether/core/internal/workloads/pool/commands";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { SetTenant } from "@aether/core/internal/workloads/tenant/commands";
@@ -100,6 +103,12 @@ export class RehearsedLoss {
     return loss;
   }
 
+  #describe(name: string): string {
+    const { rows } = this.#workloads.scene;
+    const states = rows.by(placements, "workload", name).map(({ row }) => `${row.node} ${row.stop ?? row.report?.state.phase}`);
+    return [...states, ...(rows.get(auctions, name)?.row.reasons.map(tallyText) ?? [])].join(", ");
+  }
+
   #kill({ simHost }: Machine): void {
     simHost.retire("dies");
     simHost.powerOff();
@@ -128,7 +137,7 @@ export class RehearsedLoss {
     const watchMs = Math.max(timesMs.watchMin, ...promised.map(({ afterMs }) => afterMs));
     for (let sinceMs = 0; sinceMs <= watchMs; sinceMs += timesMs.poll) {
       for (const { name, availability, afterMs } of promised)
-        hold(sinceMs < afterMs || runs(name), rule, () => `${name} is down after ${sinceMs} ms: ${availability}, ${afterMs} ms`);
+        hold(sinceMs < afterMs || runs(name), rule, () => `${name} is down after ${sinceMs} ms: ${availability}, ${afterMs} ms; ${this.#describe(name)}`);
       await this.#pass(timesMs.poll);
     }
     hold(keepsQuorum === (this.#cluster.leader() !== undefined), rule, () => `keepsQuorum was ${keepsQuorum}`);

@@ -1,0 +1,29 @@
+import type { Outcome } from "@aether/core/internal/monitoring/rehearsal/routes";
+import { expect, it } from "vitest";
+import { formatRehearsal } from "./rehearsal-text.ts";
+
+const shop: Outcome = {
+  application: "shop",
+  verdict: "loses-data",
+  availability: "returns",
+  afterMs: 55_000,
+  dataSince: 40_000,
+  causes: ["a cause"],
+  improvement: "change it",
+};
+const lossOf = (node: string, ...outcomes: Outcome[]) => ({ nodes: [node], keepsQuorum: true, outcomes, notes: [] });
+
+it("gives each application a verdict, joins nodes that are alike, and names what was not tried", () => {
+  const losses = [lossOf("n1"), lossOf("n2", shop), lossOf("n3")];
+  expect(formatRehearsal({ at: 100_000, applications: ["blog", "shop"], losses, untried: ["a9"] }, (_colour, text) => text))
+    .toBe(`Without one of n1, n3:
+  blog, shop keep serving
+
+Without n2:
+  shop loses the data of the last 1m, and returns by itself after about 55s
+    a cause
+    to improve it, change it
+  blog keeps serving
+
+Unknown, because the rehearsal reached its limit: a9. Name fewer nodes.`);
+});
