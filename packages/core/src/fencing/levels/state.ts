@@ -28,10 +28,14 @@ export interface FencingRow extends Fencing {
 /** The part that an operator has declared. */
 export const declaredPart = ({ levels, key, lock }: FencingRow): Fencing => ({ levels, key, lock });
 
+export const listSecretPaths = (levels: Fencing["levels"]): readonly string[] => [
+  ...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g)),
+];
+
 export const fencings: Table<FencingRow, "secret" | "switch"> = {
   name: "fencing",
   indexes: {
-    secret: ({ levels }) => [...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g))],
+    secret: ({ levels }) => listSecretPaths(levels),
     switch: ({ levels }) => [...new Set(levels?.flatMap(deviceAddresses))],
   },
 };

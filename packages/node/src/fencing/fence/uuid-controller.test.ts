@@ -1,12 +1,12 @@
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { showFenceLevels } from "@aether/core/internal/fencing/fence/show";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { noPauses } from "../bmc/testing/fake-device.ts";
 import type { PowerReading } from "../devices/fence-device.ts";
 import { openRedfish } from "../devices/redfish/system.ts";
 import { FakeRedfish, systemPath } from "../devices/redfish/testing/fake-redfish.ts";
 import { withHostCheck } from "./host-check.ts";
-import { Rack } from "./testing/rack.ts";
+import { bmc as declared, Rack } from "./testing/rack.ts";
 
 const systemUuid = "4c4c4544-0042-3510-8052-b4c04f385931";
 
@@ -54,4 +54,27 @@ it("reads a new BMC before the dead ones that wait for their turn", async () => 
   rack.faultsOf.set("new", { read: async () => ({ power: "on", evidence: "On", isUnverified: true }) });
   await rack.pass(20_000);
   expect(rack.events("FenceDeviceCompared")).toMatchObject([{ id: "new", uuid: "missing" }]);
+});
+
+it("tries a wrong password once, and the login again when it has changed", async () => {
+  const bmc = await new FakeRedfish().listen();
+  onTestFinished(() => bmc.close());
+  const refusal = await openRedfish(
+    { type: "redfish", ...bmc.access },
+    async () => "wrong",
+    new AbortController().signal,
+    noPauses,
+  )
+    .then((device) => device.read())
+    .catch((error: unknown) => error);
+  const rack = await rackOf(["a1"]);
+  const read = vi.fn<() => Promise<PowerReading>>().mockRejectedValue(refusal);
+  rack.faults = { read };
+  rack.wire("a1");
+  await rack.pass(1_300_000);
+  await rack.contact("a1", "suspected");
+  await rack.contact("a1", "reachable");
+  expect(read).toHaveBeenCalledTimes(1);
+  await rack.order("SetFenceLevels", "a1", { levels: [{ ...declared, url: "https://a1.example.org", user: "other" }] });
+  expect(read).toHaveBeenCalledTimes(2);
 });

@@ -6,12 +6,20 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { RecordUuidMatch } from "@aether/core/internal/fencing/levels/commands";
 import type { UuidMatch } from "@aether/core/internal/fencing/levels/events";
 import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import { deviceName, isComparedByUuid, keyOf, verifiesDevices } from "@aether/core/internal/fencing/levels/state";
+import {
+  deviceName,
+  isComparedByUuid,
+  keyOf,
+  listSecretPaths,
+  verifiesDevices,
+} from "@aether/core/internal/fencing/levels/state";
 import { powerFenceLevels } from "@aether/core/internal/fencing/power/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import { isRefused } from "../bmc/refused.ts";
 import type { FenceDevice } from "../devices/fence-device.ts";
 import { WrongHost } from "./host-check.ts";
 import type { FencePorts } from "./level-run.ts";
@@ -19,7 +27,7 @@ import type { FencePorts } from "./level-run.ts";
 type Ports = Pick<FencePorts, "timers" | "openSwitch">;
 
 const nodesAtOnceMax = 8;
-/** For a BMC that could not be read or did not match. It is long, because BMCs lock an account after a few wrong passwords. */
+/** For a BMC that could not be read or did not match. */
 const retryMs = 600_000;
 
 export const uuidController = (ports: Ports): NodeController => ({
@@ -39,6 +47,8 @@ class UuidChecks implements Reconciler {
   /** The nodes that are to be checked again, and when, by the monotonic clock. */
   readonly #retryAt = new Map<string, number>();
   readonly #running = new Map<string, Promise<void>>();
+  /** A BMC locks an account after a few wrong passwords, so this leader never repeats a login that was refused. */
+  readonly #refusedLogins = new Set<string>();
 
   constructor(context: ControllerContext, ports: Ports) {
     this.#context = context;
@@ -67,7 +77,7 @@ class UuidChecks implements Reconciler {
     const { world } = this.#context;
     const levels = comparedLevels(world, node);
     if (levels.length === 0) return void this.#subjects.delete(node);
-    const subject = JSON.stringify([keyOf(world, node), levels]);
+    const subject = JSON.stringify([keyOf(world, node), levels.map((level) => identifyLogin(world, level))]);
     if (subject === this.#subjects.get(node)) return;
     this.#subjects.set(node, subject);
     this.#unchecked.delete(node);
@@ -102,11 +112,14 @@ class UuidChecks implements Reconciler {
   }
 
   async #compare(node: string, level: PowerFenceLevel): Promise<UuidMatch | "unreadable"> {
+    const login = identifyLogin(this.#context.world, level);
+    if (this.#refusedLogins.has(login)) return "unreadable";
     let device: FenceDevice | undefined;
     try {
       device = await this.#ports.openSwitch(node, level, this.#abort.signal);
       return (await device.read()).isUnverified === true ? "missing" : "same";
     } catch (error) {
+      if (isRefused(error, 401, 403)) this.#refusedLogins.add(login);
       return error instanceof WrongHost ? "other" : "unreadable";
     } finally {
       await device?.close();
@@ -119,3 +132,7 @@ function comparedLevels(world: World, node: string): readonly PowerFenceLevel[] 
   if (!verifiesDevices(world) || world.get(agents, node)?.row.contact !== "reachable") return [];
   return powerFenceLevels(world, node).filter((level) => isComparedByUuid(world, node, level));
 }
+
+/** It changes with the level, and with each new value of the level's secrets. */
+const identifyLogin = (world: World, level: PowerFenceLevel): string =>
+  JSON.stringify([level, listSecretPaths([level]).map((path) => world.get(secrets, path)?.row.changes[0])]);
