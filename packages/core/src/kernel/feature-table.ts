@@ -221,6 +221,8 @@ export const featureTable = {
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },
   rehearsals: { level: 8, title: "rehearsals of the loss of nodes" },
+  commandRoles: { level: 8, agents: true, title: "roles that a command checks" },
+  singlePeers: { level: 8, agents: true, title: "references to one peer" },
   createdResources: { level: 8, title: "load balancers that Aether creates" },
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },
   resticOfCopies: { level: 8, agents: true, title: "DRBD copies on nodes that can back them up" },

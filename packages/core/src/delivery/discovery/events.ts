@@ -31,6 +31,8 @@ export const EndpointFields = Schema.Struct({
   published: Schema.optionalKey(listOf(Schema.Struct({ name: Name, port: port.port }), 32)),
   /** It is in no broadcast. */
   isPrivate: Schema.optionalKey(Schema.Literal(true)),
+  /** The roles whose commands pass in it. Feature level 8. */
+  claims: Schema.optionalKey(listOf(Name, rolesMax)),
 });
 
 /** The id is the placement's. */
@@ -49,12 +51,16 @@ const Check = Schema.Struct({
   headers: Schema.optionalKey(Schema.Record(Schema.String, text(4_096))),
 });
 
+const RoleChecks = listOf(Schema.Struct({ name: Name, check: Check }), rolesMax);
+
 const Side = Schema.Struct({
   workload: Name,
   weight: between(0, 10_000),
   check: Schema.optionalKey(Check),
   /** The checks that the nodes of its callers make at all times. Feature level 7. */
-  roles: Schema.optionalKey(listOf(Schema.Struct({ name: Name, check: Check }), rolesMax)),
+  roles: Schema.optionalKey(RoleChecks),
+  /** Their checks only connect. In `roles`, an older agent would take every instance for a holder. Feature level 8. */
+  commandRoles: Schema.optionalKey(RoleChecks),
 });
 
 export const AddressFields = Schema.Struct({

@@ -5,6 +5,7 @@ import { parseAddress } from "../../kernel/address.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { calleeGroupsOf, type NetworkAddress } from "../../network/address/state.ts";
+import { reportedRoles } from "../../workloads/placement/roles.ts";
 import { isActive, isServing, placements, workloadOf, type PlacementRow } from "../../workloads/placement/state.ts";
 import { privatePortsOf } from "../../workloads/spec/private-ports.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
@@ -38,7 +39,11 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
   if (row.workloadType === "job" || !isActive(row) || !isServing(row)) return undefined;
   const { host, ports: bound } = row.report.state;
   const pool = world.get(agents, row.node)?.row.profile.pool;
-  const ports = (declaredTemplateOf(world, row)?.ports ?? []).flatMap(({ name, protocol }) => {
+  const template = declaredTemplateOf(world, row);
+  const claims = reportedRoles(row).filter((name) =>
+    template?.roles?.some((role) => role.name === name && role.command !== undefined),
+  );
+  const ports = (template?.ports ?? []).flatMap(({ name, protocol }) => {
     const port = bound.find((one) => one.name === name)?.port;
     return port === undefined ? [] : { name, protocol, port };
   });
@@ -52,6 +57,7 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
     host,
     ports,
     ...(address && privateFieldsOf(world, row, address)),
+    ...(claims.length > 0 && { claims }),
   };
 }
 

@@ -98,7 +98,8 @@ function buildSide(workload: string, weight: number, { template }: WorkloadSpec)
     const ofRole = toRemoteCheck(withRoleAsReadiness(template, role));
     return ofRole === undefined ? [] : { name: role.name, check: ofRole };
   });
-  const side = { workload, weight, ...(roles && { roles }) };
+  const isByCommand = (name: string) => template.roles?.some((role) => role.name === name && role.command !== undefined);
+  const side = { workload, weight, ...Object.groupBy(roles ?? [], ({ name }) => (isByCommand(name) ? "commandRoles" : "roles")) };
   const check = toRemoteCheck(template);
   if (check === undefined) return side;
   const isPublic =

@@ -59,7 +59,10 @@ export function playLoss(registry: Registry, before: World, nodes: readonly stri
 }
 
 /** The largest first, and the smallest first. If a node has then lacked room, each workload also comes last in both directions. */
-function playOrders(contenders: readonly string[], playIn: (order: readonly string[]) => SchedulerPlay): readonly SchedulerPlay[] {
+function playOrders(
+  contenders: readonly string[],
+  playIn: (order: readonly string[]) => SchedulerPlay,
+): readonly SchedulerPlay[] {
   const first = playIn(contenders);
   if (!first.isComplete || first.hasRoomInAnyOrder) return [first];
   const plays = [first, playIn(contenders.toReversed())];

@@ -131,8 +131,7 @@ export class SchedulerPlay {
       }),
     );
     this.#obeyStops(events);
-    for (const event of events)
-      if (event.type === AuctionWon.type) this.#won.push(event as typeof AuctionWon.Type);
+    for (const event of events) if (event.type === AuctionWon.type) this.#won.push(event as typeof AuctionWon.Type);
     return events.some(({ type }) => !type.startsWith("Auction")) || (answer as Outcome).served < seekers.length;
   }
 

@@ -123,7 +123,7 @@ function writeValue(value: unknown, key: Key | undefined, references = false): u
 
 /** What the reader would take for a reference or for its escape. A shell's `${HOME}` is neither. */
 const opening =
-  /(?<=\$)\$\{|\$\{(?=(?:env|secrets?|ports?|volumes?|services?|instance):|peers:[^{}$]*<(?:name|number|address)>)/g;
+  /(?<=\$)\$\{|\$\{(?=(?:env|secrets?|ports?|volumes?|services?|instance):|peers(?:\.\d{1,2})?:[^{}$]*<(?:name|number|address)>)/g;
 const storedReference = new RegExp(String.raw`(\$?\$\{${referenceForm}\})`);
 
 function escaped(value: unknown, keepsReferences: boolean): unknown {

@@ -1,4 +1,5 @@
 import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
+import { addresses } from "../../delivery/discovery/state.ts";
 import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../artifact/state.ts";
@@ -16,6 +17,7 @@ import {
   privateNetworkNeed,
 } from "../spec/private-network.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
+import { roleOfUsed, serviceOfUsed } from "../spec/roles.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
 import { loginPathsOf } from "./registry-login.ts";
@@ -35,6 +37,10 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...closureNeeds(world, spec),
     ...(asksForInterface(template) ? [ownNetworkNeed] : []),
     ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
+    // On an older agent the address of such a role would lead nowhere.
+    ...(template.uses?.some((id) => isCommandRole(world, id))
+      ? [featureNeed("commandRoles", "the use of a role with a command")]
+      : []),
     // An older agent would pull without the login, and share the image with all tenants.
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
       ? [featureNeed("registryLogins", "a registry's login")]
@@ -59,4 +65,10 @@ const lacksImage = (world: World, { template }: WorkloadSpec): boolean =>
 function closureNeeds(world: World, spec: WorkloadSpec): readonly string[] {
   if (networkSettingsOf(world)?.mode === "enforcing") return needsPrivateNetwork(spec) ? [privateNetworkNeed] : [];
   return needsPortFilter(spec.template, spec.tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : [];
+}
+
+function isCommandRole(world: World, used: string): boolean {
+  const role = roleOfUsed(used);
+  const sides = role === undefined ? [] : (world.get(addresses, serviceOfUsed(used))?.row.sides ?? []);
+  return sides.some(({ commandRoles = [] }) => commandRoles.some(({ name }) => name === role));
 }

@@ -65,6 +65,8 @@ export function* checkFaults(template: Template): Iterable<SpecFault> {
   for (const [index, role] of roles.entries()) {
     if (roles.findIndex(({ name }) => name === role.name) < index)
       yield { path: ["roles", index, "name"], message: `two roles have the name ${role.name}`, hint: "give each its own name" };
+    if ((role.path === undefined) === (role.command === undefined) || role.command?.[0] === "" || role.command?.length === 0)
+      yield { path: ["roles", index, "name"], message: "a role needs either a path or a command", hint: "write one of the two" };
     for (const [path, message, hint] of validateCheck(checkOfRole(role), ports))
       yield { path: ["roles", index, ...path], message, hint };
   }

@@ -25,6 +25,8 @@ export function listAgentUses(template: Template): readonly FeatureUse[] {
   return inReleasedOrder(uses.filter(({ feature }) => feature !== "privatePorts" || privatePortsOf(template, false).length > 0));
 }
 
+const onePeer = /(?<!\$)\$\{(?:services:[\w/-]+\.)?peers\.\d{1,2}:[^{}$]{0,200}<(?:name|number|address)>/;
+
 const use = (feature: Feature, name: string): FeatureUse => ({ feature, name });
 
 function* usesOfKeys(spec: Pick<WorkloadSpec, "template">): Iterable<FeatureUse> {
@@ -40,6 +42,7 @@ function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
   if (checkRoute !== undefined) yield use("routeChecks", "checkRoute");
   for (const name of listScopedNames(template)) yield use("scopedNames", name);
   for (const name of listPeerReferences(template)) yield use("peers", name);
+  if (references !== undefined && onePeer.test(JSON.stringify(template))) yield use("singlePeers", "a reference to one peer");
 
   if (stop.signal !== undefined && !isUsualSignal(stop.signal)) yield use("stopOptions", `the stop signal ${stop.signal}`);
   if (stop.overridesImage !== undefined) yield use("imageSignalOverride", "SIGTERM in place of the image's signal");

@@ -7,7 +7,7 @@ import type { Template } from "./spec.ts";
 
 const namedForm = String.raw`(?:services:[a-z][a-z0-9-]{0,39}/|(?:ports?|volumes?|services?|instance):)[A-Za-z][\w.-]{0,100}`;
 const choiceForm = String.raw`instance:founder\?[^{}$:]{0,100}:[^{}$]{0,100}`;
-const listForm = String.raw`(?:services:[\w/-]{1,100}\.)?peers:(?=[^{}$]{0,200}<(?:name|number|address)>)[^{}$]{1,300}`;
+const listForm = String.raw`(?:services:[\w/-]{1,100}\.)?peers(?:\.\d{1,2})?:(?=[^{}$]{0,200}<(?:name|number|address)>)[^{}$]{1,300}`;
 
 /** What stands between the braces. A shell's `${ports:-80}` and `${services:0:3}` have no such form. */
 export const referenceForm = `(?:${namedForm}|${choiceForm}|${listForm})`;
@@ -16,6 +16,8 @@ export const referenceForm = `(?:${namedForm}|${choiceForm}|${listForm})`;
 export interface PeerList {
   readonly item: string;
   readonly separator: string;
+  /** The list has only the peer with this number. */
+  readonly only?: number;
 }
 
 const instanceNames = ["host", "folder", "name", "number", "address"] as const;
@@ -32,9 +34,10 @@ export function parseReference(inner: string): Reference | null {
   const [kind, name = ""] = inner.split(":");
   if (kind === "ports" || kind === "volumes") return { kind, name };
   if (kind === "instance") return parseInstanceReference(inner.slice("instance:".length));
-  const [, listed, item, separator = ","] = /^(?:services:([^.]+)\.)?peers:(.+?)(?:\|([^|]*))?$/s.exec(inner) ?? [];
+  const [, listed, only, item, separator = ","] =
+    /^(?:services:([^.]+)\.)?peers(?:\.(\d+))?:(.+?)(?:\|([^|]*))?$/s.exec(inner) ?? [];
   if (item !== undefined) {
-    const list = { item, separator };
+    const list = { item, separator, ...(only !== undefined && { only: Number(only) }) };
     return listed === undefined ? { kind: "peers", name: "own", list } : { kind: "services", name: listed, part: "peers", list };
   }
   const [, service, part, port] = /^services:([^.]+)(?:\.(host|port)|\.ports\.([a-z][a-z0-9-]*))?$/.exec(inner) ?? [];

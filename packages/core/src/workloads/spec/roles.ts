@@ -23,10 +23,17 @@ export const roleAddressId = (service: string, role: string): string => `${servi
 export const serviceOfUsed = (id: string): string => id.replace(/\..*/, "");
 export const roleOfUsed = (id: string): string | undefined => id.split(".")[1];
 
+/** What a caller's node checks. It cannot run a command, so for such a role it only connects, and takes the claim from the endpoint. */
 export function checkOfRole({ port, path }: Role): NonNullable<Template["readiness"]> {
   const times = { intervalMs: roleCheckMs.interval, timeoutMs: roleCheckMs.timeout, graceMs: 0, failures: 1 };
-  return { type: "http", path, ...(port !== undefined && { port }), ...times };
+  return { ...(path === undefined ? { type: "tcp" } : { type: "http", path }), ...(port !== undefined && { port }), ...times };
 }
 
 /** The template with the role's check in place of its readiness check, for the code that makes or describes that. */
 export const withRoleAsReadiness = (template: Template, role: Role): Template => ({ ...template, readiness: checkOfRole(role) });
+
+/** What the instance's own node checks. */
+export function ownCheckOfRole(role: Role): NonNullable<Template["readiness"]> {
+  const { port: _port, ...times } = checkOfRole(role);
+  return role.command === undefined ? checkOfRole(role) : { ...times, type: "exec", command: role.command };
+}

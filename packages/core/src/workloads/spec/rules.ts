@@ -274,6 +274,8 @@ function* textFaults(template: Template): Faults {
     yield* nulFaults([section, "command"], check.command?.join(""));
     for (const [name, value] of Object.entries(check.headers ?? {})) yield* secretFaults([section, "headers", name], value);
   }
+  for (const [index, role] of (template.roles ?? []).entries())
+    yield* nulFaults(["roles", index, "command"], role.command?.join(""));
   yield* nulFaults(["vm", "kernelArgs"], vm?.kernelArgs);
   yield* secretFaults(["vm", "userData"], vm?.userData);
   yield* secretFaults(["vm", "tpmKey"], vm?.tpmKey);

@@ -137,7 +137,11 @@ export class RehearsedLoss {
     const watchMs = Math.max(timesMs.watchMin, ...promised.map(({ afterMs }) => afterMs));
     for (let sinceMs = 0; sinceMs <= watchMs; sinceMs += timesMs.poll) {
       for (const { name, availability, afterMs } of promised)
-        hold(sinceMs < afterMs || runs(name), rule, () => `${name} is down after ${sinceMs} ms: ${availability}, ${afterMs} ms; ${this.#describe(name)}`);
+        hold(
+          sinceMs < afterMs || runs(name),
+          rule,
+          () => `${name} is down after ${sinceMs} ms: ${availability}, ${afterMs} ms; ${this.#describe(name)}`,
+        );
       await this.#pass(timesMs.poll);
     }
     hold(keepsQuorum === (this.#cluster.leader() !== undefined), rule, () => `keepsQuorum was ${keepsQuorum}`);

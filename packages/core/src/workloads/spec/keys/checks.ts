@@ -91,9 +91,21 @@ const roleKeys = {
   },
   port: checkKeys.port,
   path: {
-    ...key(is.textValue(rolePathCharsMax), '"/primary"', null, "An instance has the role while a GET gives 200 to 399."),
-    stored: field("path", text(rolePathCharsMax), { default: "/" }),
+    ...key(is.textValue(rolePathCharsMax), '"/primary"', "none", "An instance has the role while a GET gives 200 to 399."),
+    stored: field("path", optional(text(rolePathCharsMax))),
     tenants: free,
+  },
+  command: {
+    ...key(
+      is.command,
+      '["./is-primary"]',
+      "none",
+      "In place of `path`. It runs inside the instance each second, and exit code 0 claims the role.",
+    ),
+    stored: field("command", optional(Words)),
+    tenants: free,
+    feature: "commandRoles",
+    refusalName: "a role with a command",
   },
 } satisfies WorkloadKeys;
 

@@ -153,7 +153,7 @@ function forwardsTo(
   const role = roleOfUsed(service);
   return Object.entries(relayPorts).map(([key, relayPort]) => {
     const declared = row?.ports.filter(({ port, protocol }) => portKey(port, protocol) === key) ?? [];
-    const all = (row?.sides ?? []).map(({ workload, weight, roles }, at) => ({
+    const all = (row?.sides ?? []).map(({ workload, weight, ...checks }, at) => ({
       workload,
       // The primary is where it is, whatever share its release has.
       weight: role === primaryRole ? 1 : weight,
@@ -162,7 +162,7 @@ function forwardsTo(
         const found = declared.flatMap((one) => endpoint.ports.find(({ name }) => name === one.name) ?? []).at(at === 0 ? 0 : -1);
         if (found === undefined) return [];
         const target = { host: endpoint.host, port: found.port, ...sourceOf(endpoint) };
-        return role === undefined ? [target] : asClaimant(target, endpoint, roles?.find(({ name }) => name === role)?.check);
+        return role === undefined ? [target] : asClaimant(target, endpoint, role, checks);
       }),
     }));
     // A side without instances leaves its share to the other. But a candidate gets no connection before it is given a share.
@@ -182,9 +182,19 @@ function forwardsTo(
 }
 
 /** An instance of a release without the role is left out. */
-function asClaimant(target: Target, { id, ports }: Endpoint, check: AddressRow["sides"][number]["check"]): readonly Target[] {
+function asClaimant(
+  target: Target,
+  { id, ports, claims = [] }: Endpoint,
+  role: string,
+  { roles, commandRoles }: Pick<AddressRow["sides"][number], "roles" | "commandRoles">,
+): readonly Target[] {
+  const byCommand = commandRoles?.find(({ name }) => name === role);
+  const check = (byCommand ?? roles?.find(({ name }) => name === role))?.check;
+  const reported = byCommand && { isReported: claims.includes(role) };
   const port = ports.find(({ name }) => name === check?.port)?.port;
-  return check === undefined || port === undefined ? [] : [{ ...target, claimant: { id, check: { ...check, port } } }];
+  return check === undefined || port === undefined
+    ? []
+    : [{ ...target, claimant: { id, check: { ...check, port }, ...reported } }];
 }
 
 /**

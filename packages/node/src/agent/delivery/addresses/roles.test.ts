@@ -141,6 +141,27 @@ describe("the address of the primary", { timeout: 60_000 }, () => {
     expect([...holders.ids]).toEqual([]);
   });
 
+  it("follows the reports of a command, and leaves a reported primary that is unlisted or unreachable", async () => {
+    let dead = "";
+    const holders = new RoleHolders(
+      "primary",
+      () => undefined,
+      async (asked) => (asked === dead ? "unreachable" : "passed"),
+    );
+    onTestFinished(() => holders.close());
+    const expectAfter = (reports: Record<string, boolean>, ...ids: string[]) => {
+      const check = { port: 1, timeoutMs: 1 };
+      holders.follow(Object.entries(reports).map(([id, isReported]) => ({ id, host: id, check, isReported })));
+      return expect.poll(() => [...holders.ids], patient).toEqual(ids);
+    };
+    await expectAfter({ a: true, b: false, c: false }, "a");
+    await expectAfter({ b: false, c: false }, "a");
+    await expectAfter({ b: true, c: false }, "b");
+    await expectAfter({ a: false, b: true, c: true });
+    dead = "b";
+    await expectAfter({ a: false, b: true, c: true }, "c");
+  });
+
   it("stays with a primary that is told to stop until it has handed over, and never returns to its port", async () => {
     const [first, second, third] = await startThree("primary", "replica", "replica");
     const { list, dial, reach } = await openAddress("primary", [first, second, third]);

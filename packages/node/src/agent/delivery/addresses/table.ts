@@ -5,7 +5,7 @@ import type { Dialled } from "../ingress/network-ports.ts";
 
 /** `claimant` is set behind the address of a role: the instance's id, and the check by which it claims the role. */
 export interface Target extends Dialled<HostPort> {
-  readonly claimant?: { readonly id: string; readonly check: InstanceCheck };
+  readonly claimant?: { readonly id: string; readonly check: InstanceCheck; readonly isReported?: boolean };
 }
 
 /** A release with its share, and at least one instance. */
@@ -45,6 +45,8 @@ export const controlSocket = "control.sock";
 export const trafficSocket = "traffic.sock";
 /** A relay writes it if it sends datagrams from an instance's `localAddress`. That of 0.6.0 does so only for connections, and knows no roles. */
 export const bindsSourceFile = "binds-source";
+/** A relay writes it if it heeds a claimant's `isReported`. That of 0.7.0 does not. */
+export const heedsReportsFile = "heeds-reports";
 
 /** As `aetherd agent --relay`, it runs the relay. */
 export const relayFlag = "--relay";

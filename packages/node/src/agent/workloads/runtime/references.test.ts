@@ -71,6 +71,7 @@ it.each([
   ],
   ["${peers:server.<number>|\n}", "server.0\nserver.1"],
   ["${services:db.peers:<address>:2379| }", "etcd.7.instance.aether:2379"],
+  ["${peers.0:<address>:2380} ${services:db.peers.7:<name>}", "etcd.0.instance.aether:2380 etcd-7"],
   ["${peers:-none} $${peers:<name>}", "${peers:-none} ${peers:<name>}"],
 ])("a member of a group gets %j as %j", (text, value) => {
   const task = {

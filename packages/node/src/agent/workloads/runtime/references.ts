@@ -66,10 +66,14 @@ function groupOf({ group }: Task): NonNullable<Task["group"]> {
   return group;
 }
 
-const formatPeers = (peers: readonly PeerIdentity[], { item, separator }: PeerList): string =>
-  peers
+function formatPeers(peers: readonly PeerIdentity[], { item, separator, only }: PeerList): string {
+  const listed = only === undefined ? peers : peers.filter(({ number }) => Number(number) === only);
+  if (only !== undefined && listed.length === 0)
+    throw new Error(`there is no peer ${only}; the numbers of instances begin with 0`);
+  return listed
     .map((peer) => item.replaceAll(/<(name|number|address)>/g, (_text, field: keyof PeerIdentity) => peer[field]))
     .join(separator);
+}
 
 /** An IPv6 address needs brackets before a port. */
 const hostBefore = (host: string, rest: string): string => (isIPv6(host) && /^:[\d$]/.test(rest) ? `[${host}]` : host);

@@ -1,5 +1,5 @@
-/** Checks which roles a run has, for its report. The cluster shows them, and updates the primary last. No traffic depends on them. */
-import { withRoleAsReadiness, type Role } from "@aether/core/internal/workloads/spec/roles";
+/** Checks which roles a run has, for its report. The cluster shows them, and updates the primary last. Traffic follows only those with a command. */
+import { ownCheckOfRole, type Role } from "@aether/core/internal/workloads/spec/roles";
 import type { Task } from "../runtime/runtime.ts";
 import type { WorkPorts } from "./ports.ts";
 
@@ -19,7 +19,7 @@ export function watchRoles(
     const round = new AbortController();
     const cancelTimeout = clock.after(timesMs.timeout, () => round.abort());
     const check = (role: Role): Promise<readonly string[]> =>
-      checkHealth({ ...task, template: withRoleAsReadiness(task.template, role) }, round.signal, "readiness").then(
+      checkHealth({ ...task, template: { ...task.template, readiness: ownCheckOfRole(role) } }, round.signal, "readiness").then(
         () => [role.name],
         () => [],
       );

@@ -5,7 +5,15 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/internal/kernel/address";
 import { listenFault } from "../../ingress/free-port.ts";
-import { bindsSourceFile, controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
+import {
+  bindsSourceFile,
+  controlSocket,
+  heedsReportsFile,
+  tableFile,
+  trafficSocket,
+  type Forward,
+  type RelayTable,
+} from "../table.ts";
 import { Connection, socketOptions, type Count } from "./connection.ts";
 import { Counters } from "./counters.ts";
 import { relayDatagrams } from "./datagrams.ts";
@@ -26,7 +34,7 @@ export async function serveRelay(): Promise<void> {
   const { dataDir, forwards } = read();
   let applied = relay.apply(forwards);
   const applyAgain = () => (applied = applied.then(() => relay.apply(read().forwards)));
-  writeFileSync(bindsSourceFile, String(process.pid));
+  for (const ability of [bindsSourceFile, heedsReportsFile]) writeFileSync(ability, String(process.pid));
   for (const path of [controlSocket, trafficSocket]) rmSync(path, { force: true });
   createServer((socket) => {
     socket.on("error", () => undefined).resume();

@@ -8,6 +8,9 @@
  * 4. The holder stays while it is listed and only fails to answer. That may be only load, and nobody else claims the role.
  *
  * The primary is still checked after it has been unlisted, as when it is told to stop. So it serves until it has handed the role over.
+ *
+ * A role with a command is claimed by the report of the instance's own node, and the check only shows that the instance is reachable. No report
+ * arrives for an unlisted instance, so it serves only until a listed one claims the role.
  */
 import type { InstanceCheck } from "@aether/core/internal/delivery/routing/spec";
 import { primaryRole, roleCheckMs } from "@aether/core/internal/workloads/spec/roles";
@@ -18,6 +21,8 @@ export interface Claimant {
   readonly host: string;
   readonly localAddress?: string | undefined;
   readonly check: InstanceCheck;
+  /** Only for a role with a command: whether that passes. */
+  readonly isReported?: boolean;
 }
 
 interface Watched {
@@ -34,6 +39,7 @@ interface Watched {
 const missesMax = 3;
 
 const isSilence = (answer: Watched["answer"]): boolean => answer === "slow" || answer === "unreachable";
+const passes = ({ answer, claimant }: Watched): boolean => answer === "passed" && claimant.isReported !== false;
 
 export class RoleHolders {
   /** The ids of the instances that get connections. */
@@ -87,9 +93,14 @@ export class RoleHolders {
   }
 
   #decide(): void {
+    const hasReportedClaim = [...this.#watched.values()].some(
+      ({ isListed, claimant }) => isListed && claimant.isReported === true,
+    );
     // An unlisted instance is dropped at its first failure, because its port may go to another program.
-    for (const [id, { isListed, answer }] of this.#watched)
-      if (!isListed && !(this.isExclusive && answer === "passed")) this.#forget(id);
+    for (const [id, one] of this.#watched) {
+      const isSuperseded = hasReportedClaim && one.claimant.isReported !== undefined;
+      if (!one.isListed && (isSuperseded || !this.isExclusive || !passes(one))) this.#forget(id);
+    }
     const all = [...this.#watched.values()];
     const ids = new Set((this.isExclusive ? this.#choosePrimary(all) : this.#chooseAll(all)).map(({ claimant }) => claimant.id));
     if (ids.size === this.ids.size && [...ids].every((id) => this.ids.has(id))) return;
@@ -98,11 +109,11 @@ export class RoleHolders {
   }
 
   #chooseAll(all: readonly Watched[]): readonly Watched[] {
-    return all.filter((one) => one.answer === "passed" || (this.#isSlowHolder(one) && one.misses < missesMax));
+    return all.filter((one) => passes(one) || (this.#isSlowHolder(one) && one.misses < missesMax));
   }
 
   #choosePrimary(all: readonly Watched[]): readonly Watched[] {
-    const [passing, rival] = all.filter(({ answer }) => answer === "passed");
+    const [passing, rival] = all.filter(passes);
     const isNew = passing !== undefined && !this.ids.has(passing.claimant.id);
     // A new holder needs answers now. An old one loses the role only after several misses.
     const unreachable = all.filter(({ failedDials }) => failedDials >= (isNew ? 1 : missesMax));
@@ -111,5 +122,6 @@ export class RoleHolders {
     return isNew && all.some(({ answer }) => answer === "not-asked") ? [] : [passing];
   }
 
-  #isSlowHolder = ({ claimant, answer }: Watched): boolean => isSilence(answer) && this.ids.has(claimant.id);
+  #isSlowHolder = ({ claimant, answer }: Watched): boolean =>
+    isSilence(answer) && claimant.isReported !== false && this.ids.has(claimant.id);
 }
