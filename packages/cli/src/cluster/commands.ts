@@ -18,6 +18,7 @@ import { nodeBootstrapCommand } from "../bundles/bootstrap/commands.ts";
 import { sinkCommands, sinkGroup } from "../sites/audit-sink/commands.ts";
 import { replaceCommands } from "./replace/commands.ts";
 import { recoverNodeCommand } from "./dead-node/commands.ts";
+import { rebuildCommand } from "./rebuild/commands.ts";
 
 export const cluster: Domain = {
   heading: "Cluster",
@@ -37,6 +38,7 @@ export const cluster: Domain = {
   ],
   commands: [
     ...clusterCommands,
+    rebuildCommand,
     ...claimCommands,
     ...upgradeCommands,
     ...signerCommands,

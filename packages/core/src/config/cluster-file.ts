@@ -21,8 +21,9 @@ import type { DiskSections, RetentionKeys } from "./disk-settings.ts";
 import type { LogSection } from "./log-settings.ts";
 import type { NetworkSection } from "./network-settings.ts";
 import type { ReferenceSources } from "./references.ts";
-import { locateFaults, parseTomlFile, type ConfigError, type SyntaxHints, type Table } from "./toml/file.ts";
+import { locateFaults, parseTomlFile, type ConfigError, type Fault, type SyntaxHints, type Table } from "./toml/file.ts";
 import type { PackageKeys } from "./package-settings.ts";
+import type { VolumeBackupSection } from "./volume-backup-section.ts";
 
 export type { ConfigError };
 
@@ -40,6 +41,7 @@ export interface ClusterConfiguration {
   /** Only the keys that the file has: see `keepPrivatePorts`. */
   readonly network?: NetworkSection;
   readonly logs?: LogSection;
+  readonly volumeBackup?: VolumeBackupSection;
   /** Only the keys that the file has: see `wantedPackagesIn`. */
   readonly packages?: PackageKeys;
   readonly local: { readonly basePort: number | null; readonly dataDir: string | null; readonly memberAgents?: true };
@@ -63,7 +65,12 @@ const syntaxHints: SyntaxHints = {
 };
 const decode = Schema.decodeUnknownOption(ClusterFile, { onExcessProperty: "error" });
 
-export function parseClusterFile(text: string, sources: ReferenceSources): ClusterFileParsed {
+/** `checkFurther` has the rules of the domains, which this folder cannot import. */
+export function parseClusterFile(
+  text: string,
+  sources: ReferenceSources,
+  checkFurther: (file: ClusterFile) => readonly Fault[] = () => [],
+): ClusterFileParsed {
   if (text.length > fileCharsMax) {
     const expected = `at most ${fileCharsMax} characters`;
     return { errors: [{ line: 1, column: 1, key: "", message: "the file is too long", expected }] };
@@ -83,6 +90,7 @@ export function parseClusterFile(text: string, sources: ReferenceSources): Clust
     ...checkAgents(resolved),
   ];
   for (const { path, message, expected } of ruleFaults) reader.fault(path, message, expected);
+  if (file !== undefined) for (const { path, message, hint } of checkFurther(file)) reader.fault(path, message, hint);
   if (file === undefined || reader.faults.length > 0) return { errors: locateFaults(reader.faults, positions) };
   return { ok: buildConfiguration(file, reader.references) };
 }
@@ -145,6 +153,7 @@ function buildConfiguration(file: ClusterFile, references: Readonly<Record<strin
     ...(Object.keys(members).length > 0 && { members }),
     ...(Object.keys(file.network).length > 0 && { network: file.network }),
     ...(Object.keys(file.logs).length > 0 && { logs: file.logs }),
+    ...(Object.keys(file.volume_backup).length > 0 && { volumeBackup: file.volume_backup }),
     cloud: { provider: file.cloud.provider, region: file.cloud.region ?? null, instanceType: file.cloud.instance_type ?? null },
     security: { clusterSecret: secret === undefined ? null : Redacted.make(secret, { label: "cluster_secret" }) },
     machines: toCloudSettings(file),
@@ -185,6 +194,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     "builds",
     "volumes",
     "network",
+    "volume_backup",
     ...(c.machines === null ? [] : ["cloud", "pools", ...cloudNames]),
   ];
   const plain: Record<string, Readonly<Record<string, Plain | null>>> = {
@@ -211,6 +221,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     ...(c.builds && { builds: { ...c.builds } }),
     ...(c.volumes && { volumes: c.volumes }),
     ...(c.logs && { logs: { ...c.logs } }),
+    ...(c.volumeBackup && { volume_backup: c.volumeBackup }),
   };
   plain["cloud"] = { ...plain["cloud"], ...c.packages };
   const entries = Object.entries(plain).map(([section, keys]) => {

@@ -95,6 +95,7 @@ export class ClusterReader extends TableReader<Section | Field> {
   }
 
   #resolveText(written: string, path: Path): string {
+    if (findKeyDoc(path)?.staysReference === true) return written;
     const key = path.join(".");
     const { text, secret: usesSecret, env: usesEnvironment, faults } = replaceReferences(written, this.#sourcesFor(key));
     for (const { message, expected } of faults) this.fault(path, message, expected);

@@ -17,6 +17,7 @@ import { networkDefaults } from "./network-settings.ts";
 import { beatsPerElectionMin, raftDefaults, raftRanges } from "./raft-timing.ts";
 import { key } from "./toml/keys.ts";
 import { builds, history, volumes } from "./disk-sections.ts";
+import { volumeBackup } from "./volume-backup-section.ts";
 
 const ticks = (which: "tickMs" | "electionTicks" | "heartbeatTicks") =>
   is.defaulted(is.whole(raftRanges[which]), raftDefaults[which]);
@@ -266,6 +267,7 @@ export const ClusterFile = Schema.Struct({
   volumes: section(orDefault(volumes, {}), "What volumes may take of a node's disk."),
   logs: section(orDefault(logs, {}), "How much of the output of workloads is kept."),
   backup: section(orDefault(backup, {}), "Backups of the desired state, as commits of a git repository that every member has."),
+  volume_backup: section(orDefault(volumeBackup, {}), "The backup policy of every volume whose workload names no repository."),
 });
 export type ClusterFile = typeof ClusterFile.Type;
 
@@ -300,6 +302,7 @@ export const structs = {
   volumes,
   logs,
   backup,
+  volume_backup: volumeBackup,
 };
 
 /** The Schema's sections and keys in their order, read from its annotations. Throws on one that is not documented. */

@@ -14,6 +14,8 @@ export interface KeyDoc {
   readonly default?: string;
   /** The only keys that may hold `${secrets:…}`, and that are never stored or shown. */
   readonly secret?: true;
+  /** It names a secret of the cluster, which nodes resolve. */
+  readonly staysReference?: true;
   /** `~` in it is the home folder of whoever runs the command; elsewhere than on this computer it has no meaning. */
   readonly path?: true;
   /** A wrong value may hold a password: errors do not repeat it. */

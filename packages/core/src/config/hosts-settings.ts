@@ -1,6 +1,8 @@
 /** The inventory of provider `hosts`: what `[[hosts]]` says, with defaults filled in, and its form in the log. */
 import { parseAddress } from "../kernel/address.ts";
-import { withPort, type hosts } from "./hosts-section.ts";
+import { withPort, hosts } from "./hosts-section.ts";
+import * as Option from "effect/Option";
+import * as Schema from "effect/Schema";
 
 export interface Host {
   readonly name: string;
@@ -70,8 +72,55 @@ export const hostsIn = (configuration: unknown): Stored => (configuration as { r
 /** The routes of the host that advertises this address; null when the configuration has no such host. */
 export function routesIn(configuration: unknown, advertise: string): Host["routes"] | null {
   const stored = hostsIn(configuration);
-  const own = Object.keys(stored).find((key) => key.endsWith(".peer_address") && stored[key] === advertise);
+  const own = findPeerAddressKey(stored, advertise);
   if (own === undefined) return null;
   const pairs = [stored[own.replace(/peer_address$/, "routes")] ?? []].flat().map((route: unknown) => String(route).split(via));
   return Object.fromEntries(pairs.filter((pair) => pair.length === 2 && pair.every((one) => withPort(one, 1) === one)));
+}
+
+/** Only for provider hosts, whose stored configuration always has the port. */
+export const nodePortIn = (configuration: unknown): number =>
+  Number((configuration as { readonly cloud?: { readonly node_port?: unknown } } | null)?.cloud?.node_port);
+
+const hostOfKey = (key: string): string => key.slice(0, key.lastIndexOf("."));
+const decodeEntry = Schema.decodeUnknownOption(hosts);
+
+/** The entries of `[[hosts]]` from which {@link storedHosts} would write this configuration. One that no file could have is left out. */
+export function hostEntriesIn(configuration: unknown): readonly (typeof hosts.Type)[] {
+  const byName = Map.groupBy(Object.entries(hostsIn(configuration)), ([key]) => hostOfKey(key));
+  return [...byName].flatMap(([name, pairs]) => {
+    const {
+      address,
+      peer_address: peerAddress,
+      routes,
+      ...others
+    } = Object.fromEntries(pairs.map(([key, value]) => [key.slice(name.length + 1), value]));
+    const entry = {
+      ...(withPort(name, nodePortIn(configuration)) === address ? { address: name } : { name, address }),
+      ...(peerAddress !== address && { peer_address: peerAddress }),
+      ...others,
+      ...(routes !== undefined && { routes: routesIn(configuration, String(peerAddress)) }),
+    };
+    return Option.toArray(decodeEntry(entry));
+  });
+}
+
+/** Where operators reach the host that advertises this address; undefined when the configuration has no such host. */
+export function operatorAddressIn(configuration: unknown, advertise: string): string | undefined {
+  const stored = hostsIn(configuration);
+  const own = findPeerAddressKey(stored, advertise);
+  return own === undefined ? undefined : stored[`${hostOfKey(own)}.address`]?.toString();
+}
+
+const findPeerAddressKey = (stored: Stored, advertise: string): string | undefined =>
+  Object.keys(stored).find((key) => key.endsWith(".peer_address") && stored[key] === advertise);
+
+/** The configuration with this host's name, addresses and login. The other keys of the entry `formerName` stay, if there is one. */
+export function withStoredHost(configuration: unknown, formerName: string, { name, address, login, peerAddress }: Host): unknown {
+  const renamed = Object.entries(hostsIn(configuration)).map(([key, value]) => [
+    hostOfKey(key) === formerName ? name + key.slice(formerName.length) : key,
+    value,
+  ]);
+  const keys = { [`${name}.address`]: address, [`${name}.login`]: login ?? "none", [`${name}.peer_address`]: peerAddress };
+  return { ...(configuration as object), hosts: { ...Object.fromEntries(renamed), ...keys } };
 }

@@ -47,7 +47,7 @@ In the variable's name every character of the path that is no letter or digit be
 \`AETHER_SECRET_CLUSTER_SECRET\`. A file's last line end does not count. A path begins with a letter or digit, goes on with those and
 \`_ . / -\`, and cannot climb out of the folder.
 A secret found in neither place is fetched from the provider's secret store, if it has one.
-\`\${secrets:…}\` is possible only in keys that are marked secret below.
+\`\${secrets:…}\` is possible only in keys that are marked secret below. In \`[volume_backup]\` it names a secret of the cluster.
 
 References are resolved in the parsed file: one in a comment is a comment, and no value can change the file's structure. What they give
 is not looked at again. What is stored of a file has the references in place of their values. Only what members read is stored as

@@ -237,6 +237,7 @@ export const featureTable = {
   lapsingRestores: { level: 8, title: "restores that end when a dead node returns" },
   reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
   databaseJournals: { level: 8, agents: true, title: "restores of a database with its journal files" },
+  defaultBackups: { level: 8, agents: true, title: "default backup policies" },
   severalPaths: { level: 8, agents: true, title: "restores of several paths" },
   applicationSnapshots: { level: 8, agents: true, title: "snapshots of applications" },
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },

@@ -13,6 +13,7 @@ import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
 import { askForBids } from "../workloads/scheduler/ask-for-bids.ts";
+import { backupPolicyOf } from "@aether/core/internal/workloads/spec/default-backup";
 
 export type PlanParts = WorldParts & AgentParts;
 
@@ -55,7 +56,7 @@ export async function makePlan(
 export async function planDrain(d: PlanParts, node: string): Promise<DrainFit> {
   const demands = listDrainDemands(d.store.world, node);
   const { names, needs } = listBidders(d.store.world, demands);
-  const hasBackups = demands.some(({ spec }) => spec.backup?.repository !== undefined);
+  const hasBackups = demands.some(({ spec }) => backupPolicyOf(d.store.world, spec)?.repository !== undefined);
   const asked = names.filter((name) => name !== node || hasBackups);
   const answers = await askForBids(d.agents, asked, needs);
   return estimateDrain(d.store.world, node, demands, answers);

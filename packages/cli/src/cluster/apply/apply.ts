@@ -28,6 +28,8 @@ import { stepsTo } from "./steps.ts";
 import { handOutToken, withToken } from "./backup-token.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
+import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 
 const waitMs = 120_000;
 
@@ -112,6 +114,9 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
   if (call.switched("dry-run")) return { changes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
   // Another size is only shown. Changing it is for `aether cluster scale`.
   const wanted = changes.filter(({ change }) => change !== "scale");
+  // An older member would ignore the section.
+  if (wanted.some(({ key }) => key.startsWith("volume_backup.")))
+    await requireFeature(connection.api, "defaultBackups", "[volume_backup]");
   await refuseRoleChanges(a, cluster, wanted);
   // Both refusals come before the token goes out: members would send it to the old remote.
   if (wanted.length > 0 && !levelSupports(cluster.featureLevel, "configurationChanges")) {
@@ -143,6 +148,7 @@ async function carryOut(
   const { shell, plan } = a;
   await balancer?.grantTargetGroup(a, cluster.configuration);
   await openPortOfNewNetwork(a, cluster.configuration);
+  await provideRepositorySecrets(a.connection.api, shell, plan.configuration);
   const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {
     const renewed = await handOutToken({ ...a, secrets }, wanted);

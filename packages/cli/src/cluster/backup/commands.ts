@@ -1,6 +1,6 @@
 /** `aether backup …`, as data. */
 import type { Argument, CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { confirmVolume, timeout, texts, detach } from "../../base/terminal/flags.ts";
+import { confirmVolume, file, timeout, texts, detach } from "../../base/terminal/flags.ts";
 
 const tableAndJson = ["table", "json"] as const;
 const commit = (about: string): Argument => ({ name: "commit", about, optional: true, completion: "commit" });
@@ -138,15 +138,31 @@ const actionCommands: readonly CommandSpec[] = [
     load: () => import("./download.ts"),
   },
   {
+    path: ["backup", "recovery-file"],
+    summary: "Write an encrypted file from which the cluster can be rebuilt",
+    about:
+      "The file has the cluster secret, and the address and token of [backup] remote.\n" +
+      "Write a new one when one of these changes. The command asks for a passphrase, or\n" +
+      "takes AETHER_RECOVERY_PASSPHRASE. It also backs up the cluster's state, and each\n" +
+      "volume that still waits for its first scheduled backup.",
+    examples: [{ line: "aether backup recovery-file prod.recovery", about: "keep it in a password manager" }],
+    args: [{ name: "file", about: "a new file", completion: "file" }],
+    flags: [timeout("longest wait in one step")],
+    outputs: tableAndJson,
+    load: () => import("../recovery-file/write.ts"),
+  },
+  {
     path: ["backup", "drill"],
     summary: "Restore the newest commit into a throw-away cluster here, and compare",
     about:
       "Bootstraps a one-member cluster from the backup in a temporary folder, backs\n" +
       "that up, and compares the desired state of both backups. Then it destroys that\n" +
-      "cluster. `aether cluster status` shows the result.",
+      "cluster. `aether cluster status` shows the result. With --recovery-file it also\n" +
+      "restores every volume into the temporary folder, as `aether cluster rebuild` would.",
     examples: [
       { line: "aether backup drill", about: "the newest commit of the cluster" },
       { line: "aether backup drill --from-backup /mnt/backup.git@4f1c2ab9", about: "a commit of another repository" },
+      { line: "aether backup drill --recovery-file prod.recovery", about: "the remote, and all volumes" },
       { line: "aether backup drill --every 24h", about: "every day, until Ctrl-C" },
     ],
     args: [],
@@ -158,6 +174,7 @@ const actionCommands: readonly CommandSpec[] = [
         placeholder: "SOURCE",
         about: "a commit of the cluster, or REPO[@COMMIT] (path or https URL)",
       },
+      file("recovery-file", "FILE", "use only what this file has, and restore the volumes too"),
       { name: "every", kind: "duration", placeholder: "TIME", about: "repeat the drill at this interval" },
       timeout("longest wait in one step (60s)"),
     ],

@@ -21,16 +21,22 @@ import { deleteInstances } from "../cluster/destroy.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
-import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { openPlace, reading, type OpenedPlace } from "../../base/repository/open-place.ts";
 import { accessTo, type BackupPlace } from "../../base/repository/place.ts";
 import { copyRepository } from "./copy-repository.ts";
+import { listFolder } from "@aether/system/internal/durable-file";
+import { runToEnd } from "@aether/system/internal/run-to-end";
+import type { Invocation } from "../../base/terminal/command.ts";
+import type { Recovery } from "../recovery-file/format.ts";
+import { remoteOf } from "../recovery-file/read.ts";
+import { drillVolumes } from "./drill-volumes.ts";
 
 /** A commit of the cluster that the command line means, or of another repository. */
-export type DrillSource = { readonly cluster: string } | { readonly place: BackupPlace };
+export type DrillSource = { readonly cluster: string } | { readonly place: BackupPlace; readonly recovery?: Recovery };
 
 export interface Drilled {
   /** 40 hex digits. */
@@ -39,12 +45,17 @@ export interface Drilled {
   readonly sound: boolean;
   /** Things that were compared. */
   readonly things: number;
+  /** With a recovery file: how many volumes were restored, and those that no policy covers. */
+  readonly volumes?: number;
+  readonly uncovered?: readonly string[];
   readonly tookMs: number;
   /** What was found; "" when all is as it should be. */
   readonly why: string;
 }
 
 const name = "drill";
+/** The home of the second cluster, which restores the volumes. */
+const volumesHome = "data";
 const prefix = "aether-drill-";
 const namesShown = 5;
 const settleMs = 5_000;
@@ -69,6 +80,7 @@ export class DrillCluster {
   /** Held as long as this process lives, so that no other drill clears the folder away. */
   private readonly lock: FolderLock;
   private readonly steps: Steps;
+  private readonly volumeSteps: Steps;
   private readonly waitMs: number;
   private running: Promise<unknown> = Promise.resolve();
   private removed: Promise<void> | undefined;
@@ -79,6 +91,7 @@ export class DrillCluster {
     this.shell = { ...shell, home: join(folder, "home"), out: () => undefined };
     this.folder = folder;
     this.steps = new Steps(this.shell, true);
+    this.volumeSteps = new Steps({ ...this.shell, home: join(folder, volumesHome) }, true);
     this.waitMs = waitMs;
   }
 
@@ -89,9 +102,9 @@ export class DrillCluster {
   }
 
   /** `connection`: to the cluster whose commit it is, if it is a cluster's. */
-  async run(source: DrillSource, connection: Connection | null): Promise<Drilled> {
+  async run(source: DrillSource, connection: Connection | null, call: Invocation): Promise<Drilled> {
     const began = performance.now();
-    const comparing = this.restoreAndCompare(source, connection);
+    const comparing = this.restoreAndCompare(source, connection, call);
     this.running = comparing.then(
       () => undefined,
       () => undefined,
@@ -101,7 +114,11 @@ export class DrillCluster {
   }
 
   /** What goes wrong once the commit is known is the drill's result, and no failure. */
-  private async restoreAndCompare(source: DrillSource, connection: Connection | null): Promise<Omit<Drilled, "tookMs">> {
+  private async restoreAndCompare(
+    source: DrillSource,
+    connection: Connection | null,
+    call: Invocation,
+  ): Promise<Omit<Drilled, "tookMs">> {
     const { reader, commit } = await this.open(source, connection);
     try {
       const file = join(this.folder, "cluster.toml");
@@ -114,7 +131,17 @@ export class DrillCluster {
       );
       const made = await this.backUp();
       const again = await BackupReader.open(join(this.cluster.nodes, "n1", "data", "backup.git"), registry);
-      return { commit, ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)) };
+      const state = { commit, ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)) };
+      if (!state.sound || !("recovery" in source)) return state;
+
+      const shell = { ...this.shell, home: join(this.folder, volumesHome) };
+      shell.err("restoring the volumes\n");
+      const { faults, ...restored } = await drillVolumes({ call, shell, steps: this.volumeSteps }, source.recovery, {
+        repository: source.place.repository,
+        reader,
+        commit,
+      });
+      return { ...state, ...restored, sound: faults.length === 0, why: faults.join("; ") };
     } catch (error) {
       if (!(error instanceof Failure) || error.code === exit.interrupted) throw error;
       return { commit, sound: false, things: 0, why: error.message };
@@ -125,7 +152,8 @@ export class DrillCluster {
     const copyTo = join(this.folder, "source.git");
     const report = (text: string): void => this.shell.err(`${text}\n`);
     if ("place" in source) {
-      return openPlace(source.place, { access: await accessTo(source.place, this.shell, null), copyTo, say: report });
+      const known = source.recovery === undefined ? null : remoteOf(source.recovery);
+      return openPlace(source.place, { access: await accessTo(source.place, this.shell, known), copyTo, say: report });
     }
     if (connection === null) throw new Error("a commit of a cluster needs a connection to it");
     report("copying the cluster's repository");
@@ -152,6 +180,7 @@ export class DrillCluster {
   /** Waits up to `settleMs` for the running step to end, so that it makes nothing after the clean-up, and then removes everything. */
   async interrupt(): Promise<void> {
     this.steps.abort();
+    this.volumeSteps.abort();
     await Promise.race([this.running, new Promise((resolve) => setTimeout(resolve, settleMs))]);
     await this.remove();
   }
@@ -163,7 +192,12 @@ export class DrillCluster {
 }
 
 async function removeFolder(folder: string): Promise<void> {
-  await deleteInstances(name, clusterFolder(join(folder, "home"), name), () => undefined);
+  for (const home of [join(folder, "home"), join(folder, volumesHome)]) {
+    for (const cluster of await listFolder(clustersFolder(home)))
+      await deleteInstances(cluster, clusterFolder(home, cluster), () => undefined);
+  }
+  // A volume may have folders that their owner cannot write to.
+  await runToEnd("chmod", ["-R", "u+rwX", "--", folder], { timeout: 600_000 });
   await rm(folder, { recursive: true, force: true, maxRetries: 3 });
 }
 

@@ -11,13 +11,14 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { commitPattern, shortCommit } from "../../base/repository/commit-text.ts";
 import { DrillCluster, sweepDrills, type DrillSource, type Drilled } from "./drill-cluster.ts";
 import { parsePlace } from "../../base/repository/place.ts";
+import { choosePlace, readRecoveryFile } from "../recovery-file/read.ts";
 
 const waitMs = 60_000;
 const whyCharsMax = 1_000;
 
 /** `aether backup drill`. Exit code 1 when what came back is not what was backed up; with --every it goes on until Ctrl-C. */
 export const run: Run = async (call, shell) => {
-  const source = parseSource(call.text("from-backup"));
+  const source = await readSource(call, shell);
   const everyMs = call.duration("every");
   if (everyMs === 0) throw usage("--every 0: a time is expected", "for example --every 24h");
   const running: Running = { drill: null };
@@ -45,7 +46,13 @@ interface Running {
   drill: DrillCluster | null;
 }
 
-function parseSource(given: string | undefined): DrillSource {
+async function readSource(call: Invocation, shell: Shell): Promise<DrillSource> {
+  const given = call.text("from-backup");
+  const file = call.text("recovery-file");
+  if (file !== undefined) {
+    const recovery = await readRecoveryFile(file, shell);
+    return { place: choosePlace(recovery, given), recovery };
+  }
   if (given === undefined) return { cluster: "HEAD" };
   return commitPattern.test(given) ? { cluster: given } : { place: parsePlace(given) };
 }
@@ -64,6 +71,7 @@ async function drillOnce(call: Invocation, shell: Shell, source: DrillSource, ru
   await sweepDrills();
   const drilled = await inThrowAwayCluster(call, shell, source, running);
   const recorded = await record(call, shell, source, drilled);
+  for (const volume of drilled.uncovered ?? []) shell.err(`warning: ${volume} has no backup, and a rebuild would lose it\n`);
   printResult(call, shell, { ...drilled, recorded }, drilledText(drilled, recorded));
   return drilled.sound ? exit.done : exit.failed;
 }
@@ -74,7 +82,7 @@ async function inThrowAwayCluster(call: Invocation, shell: Shell, source: DrillS
   const drill = await DrillCluster.begin(shell, call.duration("timeout") ?? waitMs);
   running.drill = drill;
   try {
-    return await drill.run(source, connection);
+    return await drill.run(source, connection, call);
   } finally {
     connection?.close();
     await drill.remove();
@@ -105,6 +113,7 @@ function drilledText(drilled: Drilled, recorded: boolean): string {
   const of = `drill of commit ${shortCommit(drilled.commit)}`;
   const how = recorded ? "recorded" : "not recorded: it is of no cluster that is known here";
   const took = `in ${humanDuration(drilled.tookMs)}`;
-  if (drilled.sound) return `${of} ok: ${counted(drilled.things, "thing")} came back as they were, ${took}; ${how}`;
+  const volumes = drilled.volumes === undefined ? "" : ` and ${counted(drilled.volumes, "volume")}`;
+  if (drilled.sound) return `${of} ok: ${counted(drilled.things, "thing")}${volumes} came back as they were, ${took}; ${how}`;
   return `${of} FAILED: ${printable(drilled.why)}, ${took}; ${how}`;
 }

@@ -17,13 +17,14 @@ import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { providerFor } from "../../base/provider/provider-call.ts";
 import { isLocalPlan, planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
-import { restoreAtLeader, verifyBackup, finishRestore } from "./from-backup.ts";
+import { restoreAtLeader, verifyBackup, finishRestore, type DrillOptions } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { provisionerFor } from "./provisioner-for.ts";
 import { findExistingCluster, preflight } from "../provision/provision.ts";
 import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
+import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
 
 const localWaitMs = 60_000;
 /** A machine takes a minute or two until it runs, and as long to install what it needs. */
@@ -63,15 +64,13 @@ export const run: Run = async (call, shell) => {
 };
 
 /** What a cluster is made of. */
-export interface Asked {
+export interface Asked extends DrillOptions {
   /** The path of the cluster's file. */
   readonly file: string;
   /** Null for an empty cluster. */
   readonly from: BackupPlace | null;
   /** False restores only the rows of the backup's artifacts. */
   readonly withArtifacts?: boolean;
-  /** The cluster only proves the backup: it runs nothing, so it needs no secret and takes the routes as they are. */
-  readonly isDrill?: boolean;
   /** The longest wait in one step; null: a minute, and ten in a cloud. */
   readonly waitMs: number | null;
   /** Deletes, when it fails, the machines that it made. */
@@ -157,10 +156,10 @@ async function runPreflight(
   return preflightCloud({ plan, settings, journal: steps.journal, shell, ignored, warn: (text) => steps.warn(text) });
 }
 
-async function build(b: Bootstrap, { from, withArtifacts, isDrill }: Asked): Promise<ReadyCluster> {
+async function build(b: Bootstrap, { from, withArtifacts, ...options }: Asked): Promise<ReadyCluster> {
   const { steps, provisioner } = b;
   await steps.run("look for an existing cluster", () => findExistingCluster(b, from));
-  const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from, withArtifacts, isDrill));
+  const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from, withArtifacts, options));
   const decided = await steps.run("create identity", () => createIdentity(b, b.secret));
   await steps.run("provision instances", () => provisioner.provision(b, decided));
   const identity = await steps.run("start nodes", () => provisioner.start(b, decided));
@@ -170,8 +169,10 @@ async function build(b: Bootstrap, { from, withArtifacts, isDrill }: Asked): Pro
     const { node: leader } = await steps.run("elect a leader and reach quorum", () => awaitLeader(b, peers));
     await steps.run("initialise the store", () => initialiseStore(b, identity, peers));
     if (backup !== null) await steps.run("restore the backup", () => restoreAtLeader(b, identity, peers, { leader, backup }));
-    if (backup !== null) b.shell.err(await askForUnreadable(peers.api));
-    return await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
+    if (backup !== null && options.isDrill !== true) b.shell.err(await askForUnreadable(peers.api));
+    const ready = await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
+    if (options.isDrill !== true) await provideRepositorySecrets(peers.api, b.shell, b.plan.configuration);
+    return ready;
   } finally {
     peers.close();
   }

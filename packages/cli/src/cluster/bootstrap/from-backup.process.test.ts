@@ -104,7 +104,7 @@ describe("a cluster that is made from a backup", () => {
       expect(indexOf("RestoreApplied")).toHaveLength(1);
       expect(indexOf("ClusterReady")).toHaveLength(1);
       expect(indexOf("RestoreApplied")[0]).toBeLessThan(indexOf("ClusterReady")[0] ?? 0);
-      expect(killed.journal().fromBackup).toMatchObject({ commit: backup.newest, restored: { things: 3 } });
+      expect(killed.journal().fromBackup).toMatchObject({ commit: backup.newest, restored: { things: 7 } });
     });
 
     it("has left the repository as it was, to the last byte and time", () => {
@@ -145,7 +145,7 @@ describe("a cluster that is made from a backup", () => {
       expect(last.code, last.stderr).toBe(exit.done);
       const now = await settings(one);
       for (let at = 0; at < 3_000; at++) expect(now.get(`many/${at}`)).toBe(`${at} ${"x".repeat(600)}`);
-      expect(one.journal().fromBackup?.restored).toMatchObject({ things: 3_000 });
+      expect(one.journal().fromBackup?.restored).toMatchObject({ things: now.size });
     } finally {
       await large.end();
     }

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
-import { chooseForNewCluster } from "@aether/core/internal/cluster/backup-format/node-things";
+import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
@@ -17,7 +17,7 @@ import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { awaitServing } from "../../base/placement/await-serving.ts";
 import { shortCommit } from "../../base/repository/commit-text.ts";
 import { openPlace, reading, type OpenedPlace } from "../../base/repository/open-place.ts";
-import { accessTo, type BackupPlace } from "../../base/repository/place.ts";
+import { accessTo, type BackupPlace, type KnownRemote } from "../../base/repository/place.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -30,7 +30,7 @@ import type { Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
 import { holdLaterVolumes, releaseLaterVolumes } from "./later-volumes.ts";
 import { leftBehind } from "./left-behind.ts";
-import { readWorld } from "./new-world.ts";
+import { listDesiredThings } from "./desired-things.ts";
 import { requireOldSecret } from "./old-secret.ts";
 import { replaceCloudTls } from "./replace-cloud-tls.ts";
 import { restoreArtifacts } from "./restore-artifacts.ts";
@@ -38,11 +38,21 @@ import type { Bootstrap, Did } from "../provision/steps.ts";
 import { refuseHiddenVisitors } from "./hidden-visitors.ts";
 
 const faultsShown = 10;
+const newerVersionHint = "use the version of aether that the backup was made with, or a newer one";
 
 /** The verified backup; null if an earlier run has restored it already. `artifactsAt`: where the artifacts' files are fetched, if they are. */
 export type SourceBackup =
   | (OpenedPlace & { readonly manifest: Manifest; readonly things: readonly WantedThing[]; readonly artifactsAt?: Remote | null })
   | null;
+
+export interface DrillOptions {
+  /** The cluster only proves the backup: it runs nothing, so it needs no secret and takes the routes as they are. */
+  readonly isDrill?: boolean;
+  /** The repository's credentials, if the cluster file does not name it as its remote. */
+  readonly remote?: KnownRemote;
+  /** For a drill: the things that its cluster gets in place of the backup's. */
+  readonly adapt?: (things: readonly WantedThing[]) => readonly WantedThing[];
+}
 
 /** The local copy of a remote repository. It is deleted after the restore. */
 const copyOf = (b: Bootstrap): string => join(b.folder.root, "from-backup.git");
@@ -52,13 +62,13 @@ export async function verifyBackup(
   b: Bootstrap,
   place: BackupPlace,
   withArtifacts = true,
-  isDrill = false,
+  { isDrill = false, remote, adapt = (all) => all }: DrillOptions = {},
 ): Promise<Did<SourceBackup>> {
   const begun = b.steps.journal.fromBackup;
   if (begun !== undefined && begun.restored !== null) {
     return { result: null, detail: `already there: restored from commit ${shortCommit(begun.commit)}` };
   }
-  const access = await accessTo(place, b.shell, await resolveRemote(b.plan, b.folder, b.shell));
+  const access = await accessTo(place, b.shell, remote ?? (await resolveRemote(b.plan, b.folder, b.shell)));
   const opened = await openPlace(begun === undefined ? place : { ...place, commit: begun.commit }, {
     access,
     copyTo: copyOf(b),
@@ -77,8 +87,8 @@ export async function verifyBackup(
   // Once the cluster has its identity, its secret can no longer be chosen.
   if (!isDrill && b.steps.journal.identity === null) await requireOldSecret(b, cluster.name, things);
   refuseHiddenVisitors(b.plan.configuration, things);
-  const fitted = isDrill ? things : replaceCloudTls(things, b.steps.journal.provider, (text) => b.steps.warn(text));
-  const later = isDrill ? { things: fitted, held: [] } : holdLaterVolumes(fitted);
+  const fitted = isDrill ? adapt(things) : replaceCloudTls(things, b.steps.journal.provider, (text) => b.steps.warn(text));
+  const later = isDrill ? { things: fitted, held: [] } : holdLaterVolumes(fitted, b.plan.configuration);
   const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held };
   const restoration = begun?.restoration ?? null;
   await b.steps.write({
@@ -121,7 +131,8 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
   const restored = earlier ?? (await restoreNow(b, peers.api, backup, begun));
   if (backup.artifactsAt) await restoreArtifacts(b, peers.api, backup.artifactsAt, backup.things);
   const recorded = backup.things.filter(({ noun, id }) => noun !== volumes.name || begun.laterVolumes?.includes(id) !== true);
-  const notBack = leftBehind(recorded, b.steps.journal.agents, memberRolesIn(b.plan.configuration).entrances);
+  const hasDefaultPolicy = volumeBackupIn(b.plan.configuration) !== undefined;
+  const notBack = leftBehind(recorded, b.steps.journal.agents, memberRolesIn(b.plan.configuration).entrances, hasDefaultPolicy);
   await b.steps.write({ fromBackup: { ...begun, restoration: null, restored, notBack } });
   await rm(copyOf(b), { recursive: true, force: true });
   return { result: null, detail: `${counted(restored.things, "thing")} at index ${restored.index}` };
@@ -168,25 +179,17 @@ async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: 
     drawId: () => restoration,
     overrides: levelSupports(featureLevel, "restoreOverrides"),
   });
-  const plan = await runner.planWithoutDigest(await readWorld(api), chooseForNewCluster(registry, things), () => true);
-  if (plan.refused !== null) throw refused(plan.refused);
-  if (plan.kept.length > 0) throw keptFailure(plan.kept);
+  const desired = { things: await listDesiredThings(api, things) };
   // The restore's id goes into the journal before the restore begins, so that `appliedBefore` finds it if this run is killed.
   await b.steps.write({ fromBackup: { ...begun, restoration } });
   const source = { commit, index: manifest.index, at: manifest.at };
-  const done = await runner.run(plan, source, submitter(api, b.waitMs), ({ staged, parts }) =>
+  const done = await runner.run(desired, source, submitter(api, b.waitMs), ({ staged, parts }) =>
     b.steps.say(`staged ${staged} of ${parts} parts`),
   );
-  if ("rejected" in done) throw refused(done);
+  if ("rejected" in done)
+    throw done.message.includes("cannot be restored") ? new Failure(exit.failed, done.message, newerVersionHint) : refused(done);
   const index = done.index ?? (await clientOf(api).cluster.get()).index;
   return { index, things: done.things };
-}
-
-/** The bootstrap fails if the new cluster cannot take a thing of the backup, rather than go on without it. */
-function keptFailure(kept: readonly { readonly noun: string; readonly id: string; readonly why: string }[]): Failure {
-  const list = kept.slice(0, faultsShown).map(({ noun, id, why }) => `  ${noun} ${id}: ${why}`);
-  const message = `${counted(kept.length, "thing")} of the backup cannot be restored by this version:\n${list.join("\n")}`;
-  return new Failure(exit.failed, message, "use the version of aether that the backup was made with, or a newer one");
 }
 
 /** Sends the commands of the restore to the new cluster. The runner expects a refusal as a value, where the client throws it. */

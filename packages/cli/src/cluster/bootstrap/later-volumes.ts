@@ -22,46 +22,56 @@ import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { requestJob, pollJob } from "../../storage/volume/backup-api.ts";
+import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 
 const placeholderNode = "old-cluster";
 const listingMs = 60_000;
 
 /** The things with a record for each such volume, and the ids of these volumes. */
-export function holdLaterVolumes(things: readonly WantedThing[]): { things: readonly WantedThing[]; held: readonly string[] } {
-  const byNoun = Map.groupBy(things, ({ noun }) => noun);
-  const read = <Row>({ name }: { readonly name: string }) =>
-    new Map(byNoun.get(name)?.map(({ id, wanted }) => [id, Object(wanted) as Partial<Row>]));
-  const records = read<VolumeRow>(volumes);
-  const owners = read<{ application: string; release: unknown }>(services);
-  const survivors = [...read<{ duty: string }>(agents)].flatMap(([id, agent]) =>
+export function holdLaterVolumes(
+  things: readonly WantedThing[],
+  configuration?: unknown,
+): { things: readonly WantedThing[]; held: readonly string[] } {
+  const records = readThings<VolumeRow>(things, volumes);
+  const survivors = [...readThings<{ duty: string }>(things, agents)].flatMap(([id, agent]) =>
     isBoundAgent(id, agent) || agent.duty === "gone" ? [] : id,
   );
 
   const held = new Map<string, WantedThing>();
-  for (const [name, { spec, state }] of read<Desired>(workloads)) {
-    if (state === "removed" || spec?.backup?.repository === undefined || !Schema.is(WorkloadSpec)(spec)) continue;
-    const owner = owners.get(spec.service ?? "");
-    // A service without a release starts nothing, and its next deployment must not wait.
-    if (owner?.release === null) continue;
-    for (const { id, record } of listBackedUpVolumes(name, spec, owner?.application ?? spec.application)) {
-      const known = records.get(id);
-      // An agent that follows the new cluster may have newer data than any backup, which a restore would replace unseen.
-      const mayHaveSurvived = known === undefined ? survivors.length > 0 : survivors.includes(known.node ?? "");
-      if (known?.used === true || mayHaveSurvived) continue;
-      held.set(id, { noun: volumes.name, id, wanted: { ...(known ?? record), node: placeholderNode, used: true } });
-    }
+  for (const { id, record } of listCoveredVolumes(things, configuration)) {
+    const known = records.get(id);
+    // An agent that follows the new cluster may have newer data than any backup, which a restore would replace unseen.
+    const mayHaveSurvived = known === undefined ? survivors.length > 0 : survivors.includes(known.node ?? "");
+    // Shared storage outlives the cluster.
+    if (known?.used === true || mayHaveSurvived || isShared(record.driver)) continue;
+    held.set(id, { noun: volumes.name, id, wanted: { ...(known ?? record), node: placeholderNode, used: true } });
   }
   const others = things.filter(({ noun, id }) => noun !== volumes.name || !held.has(id));
   return { things: [...others, ...held.values()], held: [...held.keys()] };
 }
 
-/** The ids of a daemon's volumes have the names of nodes, so they cannot be told from its spec. Shared storage outlives the cluster. */
+function readThings<Row>(things: readonly WantedThing[], { name }: { readonly name: string }): ReadonlyMap<string, Partial<Row>> {
+  return new Map(things.filter(({ noun }) => noun === name).map(({ id, wanted }) => [id, Object(wanted) as Partial<Row>]));
+}
+
+/** The volumes that a backup's workloads declare, and that their own policy or the default one of `configuration` covers. */
+export function listCoveredVolumes(things: readonly WantedThing[], configuration: unknown) {
+  const owners = readThings<{ application: string; release: unknown }>(things, services);
+  const hasDefaultPolicy = volumeBackupIn(configuration) !== undefined;
+  return [...readThings<Desired>(things, workloads)].flatMap(([name, { spec, state }]) => {
+    const hasRepository = hasDefaultPolicy || spec?.backup?.repository !== undefined;
+    if (state === "removed" || !hasRepository || !Schema.is(WorkloadSpec)(spec)) return [];
+    const owner = owners.get(spec.service ?? "");
+    // A service without a release starts nothing, and its next deployment must not wait.
+    return owner?.release === null ? [] : listBackedUpVolumes(name, spec, owner?.application ?? spec.application);
+  });
+}
+
+/** The ids of a daemon's volumes have the names of nodes, so they cannot be told from its spec. */
 function listBackedUpVolumes(workload: string, spec: WorkloadSpec, application: string | undefined) {
   const slots = Array.from({ length: spec.type === "daemon" ? 0 : spec.replicas }, (_, slot) => String(slot));
-  const local = spec.template.volumes.filter(
-    (entry) => !isReader(entry) && !isShared(entry.driver) && entry.volume === undefined,
-  );
-  return local.flatMap((entry) => {
+  const own = spec.template.volumes.filter((entry) => !isReader(entry) && entry.volume === undefined);
+  return own.flatMap((entry) => {
     if (spec.backup?.volumes?.includes(entry.name) === false) return [];
     const names = entry.ofApplication && application !== undefined && { keptFor: application, shortName: entry.name };
     const record = { ...storageOf(entry), sizeBytes: entry.sizeBytes, tenant: spec.tenant ?? null, ...names };

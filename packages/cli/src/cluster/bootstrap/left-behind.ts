@@ -94,7 +94,12 @@ const neverBackedUp: readonly LooseEnd[] = [
  * Call it after the restore, which has checked the things' shapes. `agents`: how many the new cluster's file starts.
  * `hasMemberEntrances`: whether the new members open entrances by themselves.
  */
-export function leftBehind(things: readonly WantedThing[], agents = 0, hasMemberEntrances = false): readonly LooseEnd[] {
+export function leftBehind(
+  things: readonly WantedThing[],
+  agents = 0,
+  hasMemberEntrances = false,
+  hasDefaultPolicy = false,
+): readonly LooseEnd[] {
   const missing = hasMemberEntrances ? things.filter((thing) => !isUsualMemberEntrance(thing)) : things;
   const byNoun = Map.groupBy(missing, ({ noun }) => noun);
   const allAgents = byNoun.get(agentTable.name) ?? [];
@@ -110,7 +115,8 @@ export function leftBehind(things: readonly WantedThing[], agents = 0, hasMember
   const backedUp = new Set(
     byNoun.get(workloads.name)?.flatMap(({ id, wanted }) => {
       const { backup, template = { volumes: [] } } = (wanted as Workload).spec;
-      return backup?.repository === undefined ? [] : [id, ...applicationVolumeIds(template)];
+      const isCovered = backup?.repository !== undefined || (hasDefaultPolicy && template.volumes.length > 0);
+      return isCovered ? [id, ...applicationVolumeIds(template)] : [];
     }),
   );
   const tests = [

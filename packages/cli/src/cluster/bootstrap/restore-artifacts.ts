@@ -15,6 +15,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
 const missingShown = 10;
+export const notCopiedText = "could not be copied from";
 
 /** An artifact that cannot be had is a warning: the rest of the cluster is worth having. */
 export async function restoreArtifacts(
@@ -42,7 +43,7 @@ export async function restoreArtifacts(
   if (missing.length === 0) return;
   const next = "Members fetch them from [backup] remote if it has them. Or: aether artifact upload FILE";
   steps.warn(
-    `${counted(missing.length, "artifact")} could not be copied from ${from.url}:${missing.slice(0, missingShown).join("")}\n${next}`,
+    `${counted(missing.length, "artifact")} ${notCopiedText} ${from.url}:${missing.slice(0, missingShown).join("")}\n${next}`,
   );
 }
 

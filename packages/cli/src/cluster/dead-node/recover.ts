@@ -9,16 +9,19 @@ import { allItems } from "../../base/context/list-items.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
-import { awaitServing } from "../../base/placement/await-serving.ts";
-import { nullIfNotFound, readWorkload } from "../../base/placement/read.ts";
+import { awaitServing, readOutages } from "../../base/placement/await-serving.ts";
+import { nullIfNotFound, orNull, readWorkload } from "../../base/placement/read.ts";
 import { readVolume, volumesRoute } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
-import { usage } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { withFlags } from "../../base/terminal/with-flags.ts";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
-import { bringBack, requireAllBack } from "../../storage/recovery/bring-back.ts";
+import { bringBack, describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
 import { readCatalogs, withBackups } from "../../storage/volume/backup-api.ts";
+import { readFence } from "../../fencing/fence/api.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
 
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
@@ -33,28 +36,34 @@ export const run = withBackups(async (session) => {
   shell.err(plan);
   await confirmByName(shell, `this takes your word that the host of ${node} is off, and stays off`, node, call.switched("yes"));
 
+  const before = (await orNull(listOtherOutages(api, volumes))) ?? [];
   // The results of the steps are this command's progress.
   const stepShell = { ...shell, out: (text: string) => shell.err(text) };
   const stepCall = withFlags(call, { yes: true, wiped: false, reason: call.text("reason") ?? "its host is dead" });
   if (row.agent?.joined === true && !row.left) await confirmOff(api, node, stepCall, stepShell);
-  const isLost = async (id: string) => (await readVolume(api, id))?.node === node;
-  let notBack = await bringBack(session, volumes, isLost);
+  let notBack = await bringBack(session, volumes, (id) => isStillLost(api, node, id));
   if (replaces) {
+    // The replacement asks about these volumes, and does not know why they are left.
+    for (const { what } of notBack) shell.err(`warning: ${printable(what)}\n`);
+    await refuseReturnedNode(api, node);
     await (await import("../replace/replace.ts")).run(stepCall, stepShell);
     // The new host has room for a restore that no other node could take.
     notBack = await bringBack(
       session,
       volumes.filter(({ volume }) => notBack.some((each) => each.volume === volume)),
-      isLost,
+      (id) => isOnNode(api, node, id),
     );
   }
-  const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") });
+  const down = await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
 
-  const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${down.length === 0 ? ", and all serves" : ""}`;
+  const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${await describeServing(api)}`;
   printResult(call, shell, { node, dryRun: false, volumes, notBack, down, replaced: replaces }, words);
   if (!replaces && row.member !== 0)
     shell.err(`note: the cluster lacks a member until ${node} returns, or: aether node replace ${node}\n`);
-  requireAllBack(notBack, down);
+  requireAllBack(
+    notBack,
+    down.filter(({ id, why }) => !before.some((other) => other.id === id && other.why === why)),
+  );
 });
 
 async function requireMachines(api: Api): Promise<void> {
@@ -78,6 +87,30 @@ async function planVolumes(api: Api, node: string): Promise<readonly VolumeRecov
 async function hasReadyPeers(api: Api, { workload = "", node }: VolumeShown): Promise<boolean> {
   const shown = workload === "" ? null : await readWorkload(api, workload).catch(nullIfNotFound);
   return shown?.spec.template.peers !== undefined && shown.instances.some((each) => each.ready && each.node !== node);
+}
+
+const isOnNode = async (api: Api, node: string, volume: string): Promise<boolean> =>
+  (await readVolume(api, volume))?.node === node;
+
+async function isStillLost(api: Api, node: string, volume: string): Promise<boolean> {
+  const isThere = await isOnNode(api, node, volume);
+  if (isThere) await refuseReturnedNode(api, node);
+  return isThere;
+}
+
+/** The consent was for a dead node. One that has returned, or has a new host, may have data that is newer than the backup. */
+async function refuseReturnedNode(api: Api, node: string): Promise<void> {
+  const { contact, state } = await readFence(api, node);
+  if (contact === "reachable" && state !== "proven")
+    throw new Failure(exit.rejected, `${node} answers, so its data is left as it is`, "see: aether health");
+}
+
+/** What is broken outside the applications of these volumes. While its cause stays the same, it is listed and fails nothing. */
+async function listOtherOutages(api: Api, volumes: readonly VolumeRecovery[]): Promise<readonly Outage[]> {
+  const broken = (await readOutages(api)).filter(({ outlook }) => outlook !== "starting");
+  const related = new Set<string>();
+  for (const { volume } of volumes) for (const { id } of await readOutages(api, volume)) related.add(id);
+  return broken.filter(({ id }) => !related.has(id));
 }
 
 function formatPlan(node: string, volumes: readonly VolumeRecovery[], newHost: string | undefined): string {

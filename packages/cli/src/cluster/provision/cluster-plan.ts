@@ -32,6 +32,7 @@ import type { Journal, NodeSettings } from "../../base/home/journal.ts";
 import type { Did } from "./steps.ts";
 import { createdResourcesIn, keepCreatedResources } from "@aether/core/internal/config/created-resources";
 import { writeDurably } from "@aether/system/internal/durable-file";
+import { parseDefaultPolicy } from "@aether/core/internal/workloads/spec/default-backup";
 
 /** What the file asks for. */
 export interface ClusterPlan {
@@ -78,15 +79,17 @@ export const planToBootstrap = (plan: ClusterPlan, journal: Journal | null): Clu
 export async function readClusterFile(file: string, shell: Shell): Promise<Did<ClusterPlan>> {
   const text = await readText(file);
   refuseOtherKind(file, text, "cluster file");
-  const parsed = parseClusterFile(text, referenceSources(shell));
+  const parsed = parseClusterFile(text, referenceSources(shell), checkDefaultPolicy);
   const withStandIns =
     "ok" in parsed
       ? parsed
-      : parseClusterFile(text, { env: shell.env, readSecret: () => undefined, fromProvider: () => standIn });
+      : parseClusterFile(text, { env: shell.env, readSecret: () => undefined, fromProvider: () => standIn }, checkDefaultPolicy);
   if ("errors" in withStandIns) throw invalid(file, parseErrors(parsed));
   const plan = buildPlan(file, text, await withAuthorities(withStandIns.ok));
   return { result: plan, detail: `${plan.name}: ${counted(plan.size, "node")}, provider ${withStandIns.ok.cloud.provider}` };
 }
+
+const checkDefaultPolicy = (file: unknown) => parseDefaultPolicy(file).faults;
 
 const parseErrors = (parsed: ClusterFileParsed): readonly ConfigError[] => ("errors" in parsed ? parsed.errors : []);
 

@@ -29,6 +29,9 @@ import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { checked, parseName, parseList } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearReceiver } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
+import { referencesIn } from "@aether/core/internal/workloads/spec/secrets";
+import { orNull } from "../../base/placement/read.ts";
+import { provideSecrets } from "../../workloads/secret/provide.ts";
 
 /** What the command line does to one field of a target. */
 type FieldChange = { readonly kind: "keep" } | { readonly kind: "remove" } | { readonly kind: "set"; readonly value: unknown };
@@ -134,6 +137,8 @@ export const set = withAlerts(async (api, call, shell) => {
   const target = await parseTarget(call, stored?.target);
   const spec = parseSpec(call, target, stored);
 
+  const secretPaths = referencesIn(Object.values(target).map(String), null).map(({ path }) => path);
+  await orNull(provideSecrets(api, shell, secretPaths));
   const { index } = await clientOf(api).receivers.set(name, once({ body: spec }));
   printResult(call, shell, { name, ...spec, index }, `receiver ${name} is set; to try it: aether alert receiver test ${name}`);
   if (target.type === "webhook" && target.secret === undefined)

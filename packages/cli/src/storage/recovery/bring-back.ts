@@ -3,13 +3,15 @@ import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
-import { clientOf, once } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { followJob, readCatalog, requestJob, requireSuccess, type Session } from "../volume/backup-api.ts";
 import { awaitPromotion } from "../volume/promote.ts";
 import { formatRestoredSecrets } from "../volume/secrets-text.ts";
+import { readOutages } from "../../base/placement/await-serving.ts";
+import { orNull } from "../../base/placement/read.ts";
 
 export interface NotBack extends LooseEnd {
   readonly volume: string;
@@ -36,7 +38,11 @@ export async function bringBack(
       if (source.kind === "none") notBack.push({ volume, what: `${name}: ${source.why}`, command: source.command });
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      notBack.push({ volume, what: `${name}: ${error.message}`, command: `aether volume restore ${volume}` });
+      notBack.push({
+        volume,
+        what: `${name}: ${error.message}`,
+        command: source.kind === "replica" ? `aether volume promote ${volume}` : `aether volume restore ${volume}`,
+      });
     }
   }
   return notBack;
@@ -55,7 +61,9 @@ async function promote(session: Session, id: string, node: string): Promise<void
 /** The job of an interrupted run is followed, and not requested again. */
 async function restore(session: Session, volume: string, backup: string): Promise<void> {
   const { api, shell } = session;
-  const open = (await readCatalog(api, volume)).jobs.find(({ task, cancelling }) => task.kind === "restore" && !cancelling);
+  const open = (await readCatalog(api, volume)).jobs.find(
+    ({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling,
+  );
   const id = open?.id ?? (await requestJob(api, volume, { kind: "restore", from: volume, backup }));
   const { outcome } = await awaitJob(session, id);
   shell.err(formatRestoredSecrets([outcome]));
@@ -70,6 +78,11 @@ export async function awaitJob(session: Session, id: string): Promise<JobShown> 
   if (job.endedAt !== null) return requireSuccess(job);
   await clientOf(session.api).volumeBackups.cancel(id, once({}));
   throw new Failure(exit.failed, job.waiting ?? "", "");
+}
+
+/** The end of a result's line. `awaitServing` also finds nothing down when the cluster cannot tell. */
+export async function describeServing(api: Api): Promise<string> {
+  return (await orNull(readOutages(api)))?.length === 0 ? ", and all serves" : "";
 }
 
 /** `awaitServing` has printed what is down. */

@@ -10,12 +10,12 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 
-const route = listRoute("artifacts", "list", "artifacts", ({ digest }) => digest);
+export const artifactsRoute = listRoute("artifacts", "list", "artifacts", ({ digest }) => digest);
 
 /** `aether artifact list [NAME]`: a line for each version. */
 export const run: Run = async (call, shell) => {
   const only = call.args["name"];
-  const { index, items } = await withAgents(call, shell, ({ api }) => allItems(api, route));
+  const { index, items } = await withAgents(call, shell, ({ api }) => allItems(api, artifactsRoute));
   const artifacts = items
     .flatMap(({ digest, bytes, tags }) => tags.map((tag) => ({ ...tag, digest, bytes })))
     .filter(({ name }) => only === undefined || name === only)

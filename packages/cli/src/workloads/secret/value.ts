@@ -12,7 +12,7 @@ export async function readValue(call: Invocation, shell: Shell): Promise<Buffer>
     throw usage("a secret is not taken from the command line, where others can see it", "write - for standard input, or @FILE");
   const file = { what: "the value in", bytesMax: secretBytesMax, hint: "name a file of at most 64 KiB" };
   const path = source === "-" ? source : homePath(source.slice(1));
-  const bytes = path === "-" && shell.inIsTerminal ? await typed(shell) : await readBytes(path, file);
+  const bytes = path === "-" && shell.inIsTerminal ? await readUnseen(shell) : await readBytes(path, file);
   // It may be a password that begins with @.
   if (bytes === null) throw usage("there is no such file as the one after @", "write - for standard input, or @FILE");
   if (/^(?:\r?\n)?$/.test(Buffer.from(bytes).toString("latin1")))
@@ -24,10 +24,13 @@ export async function readValue(call: Invocation, shell: Shell): Promise<Buffer>
 }
 
 /** Without echo. Enter ends one line; several that were pasted at once end with Ctrl-D. */
-async function typed(shell: Shell): Promise<Buffer> {
+export async function readUnseen(
+  shell: Shell,
+  prompt = "type the value, then Enter; after several pasted lines, Ctrl-D. It is not shown: ",
+): Promise<Buffer> {
   const { stdin } = process;
   stdin.setRawMode(true).setEncoding("utf8");
-  shell.err("type the value, then Enter; after several pasted lines, Ctrl-D. It is not shown: ");
+  shell.err(prompt);
   const characters: string[] = [];
   try {
     for await (const chunk of stdin.iterator({ destroyOnReturn: false }) as AsyncIterable<string>) {

@@ -25,7 +25,8 @@ export async function listBackupWarnings(
   object: DeclaredObject,
   specs: readonly WorkloadSpec[],
 ): Promise<readonly string[]> {
-  if (specs.every(({ backup }) => backup?.repository === undefined)) return [];
+  // The cluster's default policy may cover any volume.
+  if (specs.every(({ template }) => template.volumes.length === 0)) return [];
   return (await readFit(api, object, specs)).warnings ?? [];
 }
 

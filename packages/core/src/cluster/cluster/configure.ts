@@ -56,6 +56,8 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     return refuseFeature("diskProtection", "protect_disk");
   if (!levelSupports(row.featureLevel, "logSearch") && changes.some(({ key }) => key.startsWith("logs.")))
     return refuseFeature("logSearch", "[logs]");
+  if (!levelSupports(row.featureLevel, "defaultBackups") && changes.some(({ key }) => key.startsWith("volume_backup.")))
+    return refuseFeature("defaultBackups", "[volume_backup]");
   return (
     poolsRefusal(world, changes) ?? networkRefusal(world, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] }
   );

@@ -44,7 +44,7 @@ import { copy, volumeMigration, whyWait, type MoveSpec } from "./kind.ts";
 import { findOwner, planMove, whyNotTarget, type MovePlan } from "./plan.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, portsOfGroup, roomOfMembers } from "../../storage/claim/volume-group.ts";
-import { cannotBackUp, listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { cannotBackUp, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
 /** A migration that waits for its auction. */
 export interface MoveLot {
@@ -138,7 +138,7 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
   const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
   if (movingSpec === undefined) return { spec, target, plan, needs, backupNeeds: [], reservation: noReservation };
   const reservation = group.members.length > 0 ? roomOfMembers(world, group) : reservationIn(world, movingSpec.template);
-  return { spec, target, plan, needs, backupNeeds: listBackupNeeds(movingSpec, group.members), reservation };
+  return { spec, target, plan, needs, backupNeeds: listBackupNeeds(world, movingSpec, group.members), reservation };
 }
 
 /** Both sides need rsync, unless all volumes are known to be a machine's raw disks. A qcow2 image or the firmware's files lie in a folder. */

@@ -7,7 +7,7 @@ import { joinedMembers } from "../../cluster/member/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
-import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
@@ -105,7 +105,7 @@ async function readSubjects({ world, nextTurn }: RehearsalPorts) {
     const subject = findSubject(world, workload);
     if (subject !== undefined) subjects.push(subject);
     const instances = world.countBy(placements, "workload", id);
-    if (instances > 0) for (const need of [...needsIn(world, row.spec, id), ...listBackupNeeds(row.spec)]) needs.add(need);
+    if (instances > 0) for (const need of [...needsIn(world, row.spec, id), ...listBackupNeeds(world, row.spec)]) needs.add(need);
     rows += 1 + instances;
     if (rows < limits.rowsInTurn) continue;
     rows = 0;

@@ -51,7 +51,7 @@ import { listGrowingVolumes, withoutFormerDrivers, type Claimant } from "../../s
 import { roomOfGroup } from "../../storage/claim/volume-group.ts";
 import { isGrowing, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/volume-growth.ts";
 import { findGroupBar, withGroupDetail } from "./group-auction.ts";
-import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { narrowToBackupNodes } from "./backup-field.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. `awaitsTrial` is false once that wait is over. */
@@ -137,7 +137,7 @@ export class WorkloadAuction {
   rankTargets(source: Placement, needs: readonly string[], room: Room) {
     const seeker = {
       constraints: this.#spec.constraints,
-      needs: listBackupNeeds(this.#spec),
+      needs: listBackupNeeds(this.#batch.world, this.#spec),
       source: source.row.node,
       isPatient: false,
     };
@@ -275,7 +275,7 @@ export class WorkloadAuction {
       if ((isPatient && bidding.others.some(isUnheard)) || this.#waitsForTrial(bidding.field)) return bidding;
     }
     const field = pending.needs.length === 0 ? this.#sharedField : this.#buildField(this.#selection, this.#needsOf(pending));
-    const needs = listBackupNeeds(this.#spec, pending.group?.members);
+    const needs = listBackupNeeds(this.#batch.world, this.#spec, pending.group?.members);
     const seeker = { constraints: this.#spec.constraints, needs, source: pending.replaces?.row.node, isPatient };
     const narrowed = narrowToBackupNodes(this.#batch, field, seeker);
     let bidding = this.#scoreField(narrowed, pending, demand, keptNode);

@@ -11,7 +11,7 @@ import { hasTrial } from "../../workloads/spec/needs.ts";
 import type { Constraints } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibility, type Candidate } from "../../workloads/placement/eligibility.ts";
 import type { Account, Ledger } from "../../workloads/capacity/ledger.ts";
-import { findBackupLack } from "../../workloads/bid/backup-needs.ts";
+import { findBackupLack } from "../../workloads/placement/backup-needs.ts";
 
 export interface Bidder extends Candidate, Pick<BidAnswer, "offer" | "lacks"> {
   readonly account: Account;

@@ -13,7 +13,7 @@ import { mayOverlap } from "../plan/overlap.ts";
 import { Spread, spreadKeyOf } from "../auction/spread.ts";
 import type { Move } from "./routes.ts";
 import { ownBid, type Answers, type Movable } from "./shortlist.ts";
-import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
 /**
  * Examines each instance once, always one of the node that is fullest by then, and yields its move or null. The caller may pause or stop
@@ -112,7 +112,7 @@ class Simulation {
     const rules = poolRules(this.#world, spec.constraints.pool);
     const order = bidOrder(workload.id);
     let best: Bid | undefined;
-    const ofBackups = listBackupNeeds(spec);
+    const ofBackups = listBackupNeeds(this.#world, spec);
     const canBackUp = this.#nodes.some((name) => this.bidders.mayBackUp(name, ofBackups));
     const demanded = canBackUp ? needs : needs.filter((need) => !ofBackups.includes(need));
     const admitted = this.#nodes.map((name) => this.bidders.admit(name, spec.constraints, demanded));

@@ -14,7 +14,7 @@ import { listLeftBehind } from "../mobility/left-behind.ts";
 import { holdsUpDrain, localVolumesOf, migrationNeeds, migrationOf, whyImmovable } from "../mobility/migratable.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
 /** Answers to the question `bid`, by node. */
 export type Answers = Readonly<Record<string, unknown>>;
@@ -62,7 +62,7 @@ export function shortlist(world: World, answers: Answers, now: number, liveOnly 
       }
       if (settled.get(workload.id)?.has(placement.row.slot) !== true) continue;
       const ofInstance = isLive ? migrationNeeds(world, workload, placement) : needsIn(world, workload.row.spec, workload.id);
-      const needs = [...ofInstance, ...listBackupNeeds(workload.row.spec)];
+      const needs = [...ofInstance, ...listBackupNeeds(world, workload.row.spec)];
       const all = new Set([...announced, ...needs]);
       if (all.size > limits.needs) complete = false;
       else {

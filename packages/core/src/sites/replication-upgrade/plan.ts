@@ -17,7 +17,7 @@ import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { thresholdsOf } from "../profile/state.ts";
 import { volumesMax, type PlannedVolume, type UpgradeRequest, type UpgradeSpec } from "./spec.ts";
-import { listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
 export interface UpgradePlan {
   readonly spec: UpgradeSpec;
@@ -90,7 +90,7 @@ function listNotes(world: World, count: number, copies: number): readonly string
 /** A copy's node takes the volume's backups once it is the primary. */
 const cannotBackUp = (world: World, volume: string, node: string): boolean =>
   world.get(agents, node)?.row.report?.state.lacksRestic === true &&
-  listBackupNeeds(specOfVolume(world, volume) ?? {}).length > 0;
+  listBackupNeeds(world, specOfVolume(world, volume)).length > 0;
 
 const listBackupNotes = (world: World, { id, to }: PlannedVolume): readonly string[] =>
   to

@@ -26,7 +26,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
 import type { Change, DrainFit, Fit } from "./shapes.ts";
-import { findBackupLack, listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
 export interface Demand {
   /** Of the workload or the service. */
@@ -79,7 +79,10 @@ const isBoundToNode = ({ template }: WorkloadSpec): boolean =>
 /** Whom to ask for a bid, and about what. */
 export function listBidders(world: World, demands: readonly Demand[]): { names: readonly string[]; needs: readonly string[] } {
   const names = (demands.length === 0 ? [] : world.by(agents, "standing", "active")).map(({ id }) => id);
-  const needs = [...new Set(demands.flatMap((demand) => [...demand.needs, ...listBackupNeeds(demand.spec)]))].slice(0, needsMax);
+  const needs = [...new Set(demands.flatMap((demand) => [...demand.needs, ...listBackupNeeds(world, demand.spec)]))].slice(
+    0,
+    needsMax,
+  );
   return { names: names.filter((name) => findCandidate(world, name)?.unavailable === null).slice(0, nodesMax), needs };
 }
 
@@ -145,8 +148,8 @@ export function estimateDrain(
 }
 
 /** `needs`: what the backups demand of a node that gets a new instance. */
-function assessBackups(bidders: Bidders, { name, spec, needs }: Demand, nodes: readonly string[]) {
-  const ofBackups = listBackupNeeds(spec);
+function assessBackups(world: World, bidders: Bidders, { name, spec, needs }: Demand, nodes: readonly string[]) {
+  const ofBackups = listBackupNeeds(world, spec);
   const answers = ofBackups.length === 0 ? [] : nodes.map((node) => bidders.admitUntried(node, spec.constraints, needs));
   const able = answers.filter((answer): answer is Bidder => !("reason" in answer));
   const lacking = able.filter((bidder) => findBackupLack(bidder, ofBackups) !== undefined);
@@ -181,8 +184,8 @@ class Trial {
     this.#bidders = bidders;
     this.#demand = demand;
     this.#nodes = nodes;
-    this.backups = assessBackups(bidders, demand, source === undefined ? nodes : [...nodes, source]);
     const { type, replicas, constraints, template } = demand.spec;
+    this.backups = assessBackups(world, bidders, demand, source === undefined ? nodes : [...nodes, source]);
     const running = world.by(placements, "workload", demand.workload).filter(({ row }) => isActive(row));
     this.#running = new Map(running.map((each) => [each.row.slot, each]));
     const matches = (name: string): boolean => {

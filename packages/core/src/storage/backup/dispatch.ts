@@ -41,7 +41,15 @@ import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./generated-secrets.ts";
 import { keepingTerms, whyNotKept } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
-import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
+import {
+  borrowsClusterSecrets,
+  declarationOf,
+  excludedFoldersOf,
+  isBeingDeletedOn,
+  needsData,
+  resolveBackupPolicy,
+  listSnapshots,
+} from "./target.ts";
 import { findOldAgentFault } from "./vm-backups.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf, volumeMigrations } from "../../migration/volume/state.ts";
@@ -140,6 +148,8 @@ export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): 
 export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
   if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
     return `several paths need an agent of 0.8.0, and that of ${node} is older`;
+  if (borrowsClusterSecrets(world, volume, task) && !agentSupports(world, node, "defaultBackups"))
+    return `a tenant's volume needs an agent of 0.8.0 for [volume_backup], and that of ${node} is older`;
   const isDatabase = task.kind === "restore" && listJournalEndings(task.path ?? "", "").length > 0;
   // The members see only the name. The command reads the file's header, so a name is refused only where no undo could mend a mistake.
   if (isDatabase && !agentSupports(world, node, "databaseJournals") && whyNotKept(world, [volume], node) !== null)
@@ -202,6 +212,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
+    ...(borrowsClusterSecrets(world, volume, task) && { usesClusterSecrets: true }),
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row, node),
     ...ownerTerms(world, job.row, node),

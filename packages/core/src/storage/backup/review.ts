@@ -72,6 +72,7 @@ import { absentField, explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
 import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
+import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -395,7 +396,7 @@ function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedu
   const name = declarationOf(world, volume)?.name;
   if (name === undefined) return undefined;
 
-  const policy = workload.spec.backup;
+  const policy = backupPolicyOf(world, workload.spec);
   if (kind === "drill")
     return policy?.drillSchedule !== undefined && isDrillVolume(world, volume) ? policy.drillSchedule : undefined;
   // The site's profile covers all volumes of a workload without a snapshot schedule, even those that the policy's `volumes` leaves out.

@@ -73,6 +73,8 @@ export const CatalogShown = named(
      * backup lacks, for paused retention, and for each scheduled job that waits for a node.
      */
     problems: Schema.Array(Text),
+    /** The cluster has only the record of the data, as after a bootstrap from a backup. From 0.8.0 on. */
+    isDataGone: Schema.optionalKey(Schema.Literal(true)),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),
     /** These three are not in lists either. `foreign`: the backups of other applications under this id, if there are any. */

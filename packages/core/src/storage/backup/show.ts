@@ -15,6 +15,7 @@ import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { isRetentionPaused } from "./owner.ts";
 import { findHookWarning } from "./hook-warning.ts";
+import { isDataGone } from "./gone-data.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
@@ -50,7 +51,8 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
   const hookWarning = findHookWarning(world, volume);
-  const isStuck = !isResponding(world, world.get(volumes, volume)?.row.node ?? "");
+  const stored = world.get(volumes, volume);
+  const isStuck = !isResponding(world, stored?.row.node ?? "");
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
   return {
     volume,
@@ -61,6 +63,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     nextBackupAt: next.backup?.at ?? null,
     nextSnapshotAt: next.snapshot?.at ?? null,
     jobs: open,
+    ...(stored !== undefined && isDataGone(world, stored) && { isDataGone: true }),
     problems: [
       ...failures,
       ...(hookWarning === undefined ? [] : [`its last backup may be incomplete, so no old ones are removed: ${hookWarning}`]),

@@ -8,10 +8,12 @@ import { asMigrated, volumes } from "../volume/state.ts";
 import { defaultBackupPolicy, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { isShared, isStandalone, storageOf } from "../../workloads/spec/storage.ts";
 import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
-import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { isApplicationVolume, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
-import { isPartial } from "../job/state.ts";
+import { isPartial, usesRepository } from "../job/state.ts";
+import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 
 /** With the storage that migrations have given it. A standalone volume that no file names has only its row. */
 export function declarationOf(world: World, id: string): ReturnType<typeof entryOfVolume> {
@@ -40,14 +42,34 @@ export function excludedFoldersOf(world: World, volume: string): readonly string
   return all.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
 }
 
-/** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
 export function resolveBackupPolicy(world: World, volume: string, task?: JobTask): BackupPolicy {
+  const spec = findPolicySpec(world, volume, task);
+  const policy = backupPolicyOf(world, spec) ?? defaultBackupPolicy;
+  const isDefaultMethod = policy.method !== spec?.backup?.method;
+  return {
+    ...policy,
+    ...(policy.snapshotSchedule === undefined && snapshotPolicyOf(world)),
+    ...(isDefaultMethod && mayHaveDistantWriters(world, volume) && { method: "live" }),
+  };
+}
+
+/** The default repository's secrets are the cluster's, also for a tenant's volume. */
+export function borrowsClusterSecrets(world: World, volume: string, task: JobTask): boolean {
+  const spec = findPolicySpec(world, volume, task);
+  return usesRepository(task) && spec?.tenant !== undefined && spec.backup?.repository === undefined;
+}
+
+/** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
+function findPolicySpec(world: World, volume: string, task: JobTask | undefined): WorkloadSpec | undefined {
   const own = specOfVolume(world, volume);
   const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
-  const isUsable = source?.backup?.repository !== undefined && source.tenant === own?.tenant;
-  const policy = (isUsable ? source : own)?.backup ?? defaultBackupPolicy;
-  return policy.snapshotSchedule === undefined ? { ...policy, ...snapshotPolicyOf(world) } : policy;
+  const isUsable = backupPolicyOf(world, source)?.repository !== undefined && source?.tenant === own?.tenant;
+  return isUsable ? source : own;
 }
+
+/** No node can pause writers on other nodes, so a backup by snapshot would always fail. */
+const mayHaveDistantWriters = (world: World, volume: string): boolean =>
+  isShared(world.get(volumes, volume)?.row.driver ?? "folder") && isApplicationVolume(world, volume);
 
 /** The snapshots that the volume can use. Snapshots stay on their node when the volume moves to another. */
 export function listSnapshots(world: World, volume: string): readonly Snapshot[] {

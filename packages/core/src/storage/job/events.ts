@@ -42,6 +42,8 @@ export const Terms = Schema.Struct({
   ...storageFields,
   machine: Schema.Boolean,
   policy: BackupPolicy,
+  /** The repository's secrets are not those of the volume's tenant. Feature level 8. */
+  usesClusterSecrets: Schema.optionalKey(Schema.Boolean),
   cluster: text(64),
   /** No backup in this repository is known, so the node may create the repository if it is missing. */
   mayInit: Schema.Boolean,

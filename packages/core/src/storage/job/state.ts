@@ -190,3 +190,7 @@ export function evolveVolumeJob(
       throw foreignEvent("volume-job", event);
   }
 }
+
+/** The tenant among whose secrets those of the job's repository are. */
+export const repositoryTenantOf = ({ order, tenant }: VolumeJobRow): string | null =>
+  order?.usesClusterSecrets === true ? null : tenant;

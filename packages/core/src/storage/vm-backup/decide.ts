@@ -38,6 +38,7 @@ import { volumes } from "../volume/state.ts";
 import { BackUpVm, DrillVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
 import { readerSpec, readerVolumeOf } from "./reader.ts";
 import { absentField } from "../backup/absent-node.ts";
+import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 interface Subject {
   readonly world: World;
@@ -203,8 +204,9 @@ function specOfRestored(world: World, context: DecideContext, { id, from, defini
 function sourceRefusal(world: World, { actor }: DecideContext, from: string, spec: WorkloadSpec): Rejection | null {
   const source = visibleWorkload(world, actor, parentOf(from))?.row.spec;
   // Whoever may not run the source may not get its data either.
-  if (source?.backup?.repository !== undefined && source.tenant === spec.tenant) return specRefusal(world, actor, source);
-  if (spec.backup?.repository !== undefined) return null;
+  if (source !== undefined && backupPolicyOf(world, source)?.repository !== undefined && source.tenant === spec.tenant)
+    return specRefusal(world, actor, source);
+  if (backupPolicyOf(world, spec)?.repository !== undefined) return null;
   return reject(
     "not_found",
     `no repository is known for ${parentOf(from)}`,

@@ -9,6 +9,7 @@ import { hasData, listMachineDisks } from "../backup/vm-backups.ts";
 import { Backup } from "../job/shapes.ts";
 import * as commands from "./commands.ts";
 import { noMachine } from "./decide.ts";
+import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 const Text = Schema.String;
 /** The command checks it. */
@@ -63,7 +64,7 @@ export const vmBackupRoutes = routeGroup("vmBackups", "Backups and restores of w
       const all = catalogs.flatMap(({ backups }) => backups).filter(({ machine }) => machine === `${name}.${slot}`);
       return {
         instance: `${name}.${slot}`,
-        repository: spec.backup?.repository?.location ?? null,
+        repository: backupPolicyOf(world, spec)?.repository?.location ?? null,
         disks,
         backups: [...new Map(all.map((backup) => [backup.id, backup])).values()].toSorted((a, b) => a.at - b.at),
         nextBackupAt: catalogs.flatMap(({ nextBackupAt }) => nextBackupAt ?? [])[0] ?? null,

@@ -47,7 +47,7 @@ import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
 import { findMismatch } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
-import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/bid/backup-needs.ts";
+import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 
 export const volumeRules = [
@@ -221,7 +221,7 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   let withoutBackups = "";
-  const backupNeeds = listBackupNeeds(spec);
+  const backupNeeds = listBackupNeeds(world, spec);
   // A replica becomes the primary, so it must be able to do what the primary does.
   const isBackedUp = isBidAnswer(bids[primary]) && !cannotBackUp(bids[primary], backupNeeds);
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {

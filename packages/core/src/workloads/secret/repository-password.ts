@@ -5,7 +5,7 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { catalogOf, catalogs, findWorkingPassword } from "../../storage/backup/state.ts";
-import { isOpen, usesRepository, volumeJobs } from "../../storage/job/state.ts";
+import { isOpen, repositoryTenantOf, usesRepository, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { workloadOf } from "../placement/state.ts";
 import { passwordPathOf, type Repository } from "../spec/backup.ts";
@@ -14,6 +14,9 @@ import { applicationVolumeIds, isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import type { Sealed } from "./events.ts";
 import { secrets } from "./state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { backupPolicyOf, defaultPolicyOf } from "../spec/default-backup.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
 
 interface Use {
   readonly volume: string;
@@ -48,7 +51,7 @@ function formerPasswordRefusal(world: World, path: string): Rejection | null {
   const namesAnother = (volume: string): boolean => {
     const workload = world.get(volumes, volume)?.row.workload ?? (isStandalone(volume) ? "" : workloadOf(volume));
     const spec = world.get(workloads, workload)?.row.spec;
-    return spec?.backup?.repository !== undefined && passwordPathOf(spec.backup.repository, spec.tenant) !== path;
+    return (findPasswordPath(world, spec) ?? path) !== path;
   };
   if (!listOpenedVolumes(world, path).some(namesAnother)) return null;
   return reject(
@@ -66,14 +69,23 @@ function listOpenedVolumes(world: World, path: string): readonly string[] {
   });
   const underWay = world
     .by(volumeJobs, "open", "running")
-    .filter(({ row }) => row.task.kind === "backup" && passwordPathOf(row.order?.policy.repository, row.tenant) === path);
+    .filter(
+      ({ row }) => row.task.kind === "backup" && passwordPathOf(row.order?.policy.repository, repositoryTenantOf(row)) === path,
+    );
   return [...recorded.map(({ id }) => id), ...underWay.map(({ row }) => row.volume)];
 }
 
+function findPasswordPath(world: World, spec: WorkloadSpec | undefined): string | null {
+  const tenant = spec?.backup?.repository === undefined ? null : spec.tenant;
+  return passwordPathOf(backupPolicyOf(world, spec)?.repository, tenant);
+}
+
 function listUses(world: World, path: string): readonly Use[] {
-  return world.by(workloads, "backupSecret", path).flatMap(({ id, row: { spec, since } }) => {
-    const repository = spec.backup?.repository;
-    if (repository === undefined || passwordPathOf(repository, spec.tenant) !== path) return [];
+  const isOfDefault = passwordPathOf(defaultPolicyOf(world)?.repository, null) === path;
+  const candidates = isOfDefault ? [...world.all(workloads)] : world.by(workloads, "backupSecret", path);
+  return candidates.flatMap(({ id, row: { spec, since } }) => {
+    const repository = backupPolicyOf(world, spec)?.repository;
+    if (repository === undefined || findPasswordPath(world, spec) !== path) return [];
     const rows = [...world.by(volumes, "workload", id), ...world.by(volumes, "user", id), ...world.by(catalogs, "workload", id)];
     return [...new Set([...rows.map((each) => each.id), ...applicationVolumeIds(spec.template)])].map((volume) => ({
       volume,
@@ -106,6 +118,9 @@ function isProvenUseless(world: World, uses: readonly Use[], present: { since: n
     .at(-1);
   // A job from before the workload's last change may have tried another secret, or another repository.
   if (last === undefined || (last.row.startedAt ?? 0) <= last.since) return false;
+  // The same holds for the last change of the cluster file, if that has a default policy.
+  const configuredAt = defaultPolicyOf(world) && theCluster(world)?.row.configurationIndex;
+  if (last.row.requested.index < (configuredAt ?? 0)) return false;
   const fault = last.row.outcome.fault ?? "";
   if (fault.includes(wrongPasswordFault)) return true;
   return present.mayBeUnreadable && fault.startsWith(unreadableSecretFault(last.password));

@@ -9,23 +9,31 @@ const fault = (key: string, message: string, hint: string): SpecFault => ({ path
 
 export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<SpecFault> {
   if (backup === undefined) return;
-  const { repository, schedule, snapshotSchedule, drillSchedule, drillCheck, before, after } = backup;
+  const { drillCheck, before, after } = backup;
   const names = template.volumes.map(({ name }) => name);
   if (names.length === 0) yield { path: ["backup"], message: "there is no volume to back up", hint: "add one to [[volumes]]" };
   else if (backup.volumes?.some((name) => !names.includes(name)) === true)
     yield fault("volumes", "the workload has no such volume", `write some of ${names.join(", ")}`);
   for (const path of backup.exclude ?? []) yield* exclusionFaults(path, names, template.kind === "vm");
+  yield* scheduleFaults(backup);
+  for (const [key, words] of Object.entries({ before, after, drill_check: drillCheck })) {
+    if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
+      yield fault(key, "a hook needs a command without NUL characters", "name a program");
+  }
+  yield* drillFaults(backup, template);
+  yield* repositoryFaults(backup);
+}
+
+export function* scheduleFaults({ schedule, snapshotSchedule, drillSchedule }: BackupPolicy): Iterable<SpecFault> {
   for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule, drill_schedule: drillSchedule })) {
     const wrong = given && cronFault(given.cron);
     if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
     else if (given !== undefined && !isTimeZone(given.timeZone))
       yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
   }
-  for (const [key, words] of Object.entries({ before, after, drill_check: drillCheck })) {
-    if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
-      yield fault(key, "a hook needs a command without NUL characters", "name a program");
-  }
-  yield* drillFaults(backup, template);
+}
+
+export function* repositoryFaults({ repository, schedule }: BackupPolicy): Iterable<SpecFault> {
   if (repository?.location === "")
     yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
   else if (repository !== undefined) yield* credentialFaults(repository);

@@ -28,6 +28,9 @@ export interface RestorePlan extends CheckedPlan {
   readonly digest: string;
 }
 
+/** What is sent of a thing. The leader makes its events. */
+export type StagedThing = Pick<PlannedThing, "noun" | "id" | "version" | "index" | "wanted">;
+
 /** An accepted command. Only `things` and `appliedAt` are read from its answer. */
 export interface Submitted {
   /** Where it committed. */
@@ -162,7 +165,7 @@ export class RestoreRunner {
    * out. The reason `stale` means that a thing has changed since the plan was made.
    */
   async run(
-    plan: Plan,
+    plan: { readonly things: readonly StagedThing[] },
     source: RestoreSource,
     submit: Submit,
     onProgress: (progress: RestoreProgress) => void = () => undefined,
@@ -198,7 +201,7 @@ export class RestoreRunner {
     return openReasons.has(again.reason) ? unknown(restore) : refused;
   }
 
-  async #parts(things: readonly PlannedThing[]): Promise<DesiredThing[][]> {
+  async #parts(things: readonly StagedThing[]): Promise<DesiredThing[][]> {
     const parts: DesiredThing[][] = [];
     let part: DesiredThing[] = [];
     let bytes = 0;

@@ -19,7 +19,7 @@ import { volumes, type Volume } from "@aether/core/internal/storage/volume/state
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Replication } from "@aether/core/internal/workloads/spec/spec";
 import { replicationOf, reviewReplica, specOfVolume } from "@aether/core/internal/storage/volume/replicas";
-import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";
+import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
 import { reasonOf } from "../../agent/workloads/tasks/record.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";
@@ -28,6 +28,7 @@ import type { ControllerContext, NodeController, Reconciler } from "../../cluste
 import type { Copied, CopyRequest } from "./relay.ts";
 import { needsOfGroup } from "@aether/core/internal/storage/claim/volume-group";
 import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
+import { isDataGone } from "@aether/core/internal/storage/backup/gone-data";
 
 export interface ReplicationPorts extends AuctionPorts {
   readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;
@@ -126,6 +127,8 @@ class Replicas implements Reconciler {
   #isHeldUp(volume: Volume): boolean {
     const { node, used, promotion } = volume.row;
     if (!used || promotion !== null || !isResponding(this.#world, node)) return true;
+    // There is nothing to copy before the restore, and with a new replica the volume would no longer count as lost.
+    if (isDataGone(this.#world, volume)) return true;
     // A rival is a node that claims to have had this volume promoted to it. As the replica, it would set that newer data aside.
     if (findRival(this.#world, volume) !== undefined) return true;
     // While a restore or rollback swaps the data, a copy would have the old data or half of each, and count as one without loss.
@@ -183,7 +186,11 @@ class Replicas implements Reconciler {
     const { nodes: names } = this.#candidates.select(spec.constraints);
     const ofLead = needsIn(this.#world, spec, workloadOfVolume(this.#world, id));
     const needs = [
-      ...new Set([...ofLead, ...listBackupNeeds(spec), ...needsOfGroup(this.#world, groupOfVolume(this.#world, id))]),
+      ...new Set([
+        ...ofLead,
+        ...listBackupNeeds(this.#world, spec),
+        ...needsOfGroup(this.#world, groupOfVolume(this.#world, id)),
+      ]),
     ];
     const requests = [{ pool, reservation: noReservation, needs }];
     const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };

@@ -22,7 +22,7 @@ import { reservationIn } from "@aether/core/internal/workloads/capacity/ledger";
 import { ownRoomOf, type PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
-import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";
+import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
 
@@ -58,7 +58,7 @@ export class BatchAnnouncement {
     this.#withinMs = Math.max(this.#withinMs, withinMs);
     // If every pending instance is tied to its node, no other node needs to be asked.
     const selection = this.#select(pending.some(({ node }) => node === undefined) ? spec.constraints : null);
-    const ofBackups = listBackupNeeds(spec, pending[0]?.group?.members);
+    const ofBackups = listBackupNeeds(this.#world, spec, pending[0]?.group?.members);
     const needs = [...needsIn(this.#world, spec, id), ...ofBackups, ...this.#addPinned(pending, tries)];
     for (const { slot } of pending.filter(({ seeks }) => seeks === "successor"))
       for (const node of sumReplicaGrowth(this.#world, { workload: id, slot, spec }).keys()) this.nodes.add(node);

@@ -7,7 +7,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { ChooseMigrationTarget } from "@aether/core/internal/migration/vm/commands";
 import { migrationKind } from "@aether/core/internal/scheduling/mobility/migratable";
-import { listBackupNeeds } from "@aether/core/internal/workloads/bid/backup-needs";
+import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import { bidRulesOf } from "./announcement.ts";
 import { Candidates } from "./candidates.ts";
@@ -36,7 +36,7 @@ export const migrationAuctionController = (ports: AuctionPorts): NodeController 
 
 async function askForBids(world: World, { askAgents }: AuctionPorts, candidates: Candidates, lot: Lot): Promise<Command> {
   const { spec, target, source } = lot;
-  const ofBackups = listBackupNeeds(lot.workload.row.spec);
+  const ofBackups = listBackupNeeds(world, lot.workload.row.spec);
   const needs = [...lot.needs, ...ofBackups];
   const { constraints } = lot.workload.row.spec;
   const selection = spec.to === null ? candidates.select(constraints) : { nodes: [spec.to], others: [] };

@@ -192,8 +192,8 @@ export class JobRunner {
     const ports = this.#ports;
     const order = this.#order;
     const signal = AbortSignal.any([this.#ending.signal, restart.signal]);
-    const secret = (reference: string): Promise<string> =>
-      resolveSecret({ dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant: order.tenant, signal }, reference);
+    const secret = (reference: string, tenant = order.tenant): Promise<string> =>
+      resolveSecret({ dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant, signal }, reference);
     const on = (volume: JobVolume): VolumeAccess => ({
       driver: () => ports.driver(volume),
       notes: async () => new DataNotes(await this.#locate(volume)),
@@ -218,7 +218,7 @@ export class JobRunner {
       restic: (own = signal) =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
-          secret,
+          secret: (reference) => secret(reference, order.usesClusterSecrets === true ? null : order.tenant),
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(ports.folder.path, "restic-cache"),
           signal: own,

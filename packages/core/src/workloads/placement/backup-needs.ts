@@ -2,17 +2,20 @@
  * The programs with which a node backs up a workload's volumes. Unlike other needs, they bar a node only in favour of one that has them. So
  * a cluster without restic runs the workload, with a warning, and an instance always keeps the node of its data.
  */
-import { isBidAnswer } from "./answer.ts";
-import { uncheckedLack, type BidAnswer } from "./protocol.ts";
-
-/** The part of a workload's spec that counts here. */
-interface BackedUp {
-  readonly backup?: { readonly repository?: { readonly location: string } };
-}
+import { isBidAnswer } from "../bid/answer.ts";
+import { uncheckedLack, type BidAnswer } from "../bid/protocol.ts";
+import type { World } from "../../kernel/world.ts";
+import { backupPolicyOf, type BackedUp } from "../spec/default-backup.ts";
 
 /** `members` are the workloads that share its volumes, and so its node. */
-export function listBackupNeeds(spec: BackedUp, members: readonly { readonly spec: BackedUp }[] = []): readonly string[] {
-  const locations = [spec, ...members.map((member) => member.spec)].flatMap(({ backup }) => backup?.repository?.location ?? []);
+export function listBackupNeeds(
+  world: World,
+  spec: BackedUp | undefined,
+  members: readonly { readonly spec: BackedUp }[] = [],
+): readonly string[] {
+  const locations = [spec, ...members.map((member) => member.spec)].flatMap(
+    (each) => backupPolicyOf(world, each)?.repository?.location ?? [],
+  );
   if (locations.length === 0) return [];
   return locations.some((location) => location.startsWith("sftp:")) ? ["program:restic", "program:ssh"] : ["program:restic"];
 }

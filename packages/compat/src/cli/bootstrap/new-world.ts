@@ -2,9 +2,9 @@
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
-import type { Api } from "../../base/context/api.ts";
-import { listItems } from "../../base/context/list-items.ts";
-import { settingsRoute } from "../settings/setting.ts";
+import type { Api } from "@aether/cli/internal/base/context/api";
+import { listItems } from "@aether/cli/internal/base/context/list-items";
+import { settingsRoute } from "@aether/cli/internal/cluster/settings/setting";
 
 /**
  * Nouns whose things are bound to one cluster: which machines there are, their identities and whether they are on duty. A new cluster

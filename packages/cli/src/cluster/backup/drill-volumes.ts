@@ -1,0 +1,126 @@
+/**
+ * The second half of a drill: the steps of a rebuild, on one node on this computer. That cluster has the real cluster's secret, so it gets
+ * only what a restore needs, and nothing by which it could act on the outside: no instance starts, and no schedule writes to a repository.
+ */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
+import { services } from "@aether/core/internal/delivery/application/state";
+import type { ServiceRelease } from "@aether/core/internal/delivery/release/release";
+import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { storageOf } from "@aether/core/internal/workloads/spec/storage";
+import type { Desired } from "@aether/core/internal/workloads/workload/restore";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { stringify } from "smol-toml";
+import { connectContext } from "../../base/context/connection.ts";
+import { chooseContext, readContexts } from "../../base/context/contexts.ts";
+import type { OpenedPlace } from "../../base/repository/open-place.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { restoreLostVolumes } from "../../storage/recovery/restore-lost.ts";
+import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
+import { listCoveredVolumes } from "../bootstrap/later-volumes.ts";
+import type { Steps } from "../provision/steps.ts";
+import type { Recovery } from "../recovery-file/format.ts";
+import { buildSecuritySection, readBackedUpCluster, remoteOf } from "../recovery-file/read.ts";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
+import { notCopiedText } from "../bootstrap/restore-artifacts.ts";
+import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
+
+interface Drilling {
+  readonly call: Invocation;
+  /** Its home is temporary. */
+  readonly shell: Shell;
+  readonly steps: Steps;
+}
+
+/** By noun. The things of all other nouns are left out. */
+const adapters: Readonly<Record<string, (wanted: never) => unknown>> = {
+  [artifacts.name]: (wanted) => wanted,
+  [secrets.name]: (wanted) => wanted,
+  [secretStores.name]: (wanted) => wanted,
+  [workloads.name]: ({ spec, state }: Desired) => ({ spec: disarm(spec), state: state === "removed" ? state : "stopped" }),
+  [services.name]: ({ release, ...service }: { readonly release: ServiceRelease | null }) => ({
+    ...service,
+    stopped: true,
+    release: release && { ...release, spec: disarm(release.spec), routes: [] },
+  }),
+  [volumes.name]: moveIntoFolder,
+};
+
+/** `faults` names each volume and artifact that should come back, and does not. */
+export async function drillVolumes(
+  { call, shell, steps }: Drilling,
+  recovery: Recovery,
+  backup: OpenedPlace & { readonly repository: string },
+) {
+  const { configuration } = (await readBackedUpCluster(recovery, backup)).row;
+  const policy = volumeBackupIn(configuration);
+  const sections = {
+    cluster: { name: recovery.name, size: 1 },
+    cloud: { provider: "local" },
+    security: await buildSecuritySection(recovery),
+    members: { agents: true, entrances: false },
+    backup: { enabled: false },
+    ...(policy && { volume_backup: { ...policy, schedule: "none" } }),
+  };
+  await keepRotatedSecret(shell.home, recovery.name, recovery.clusterSecret);
+  const file = join(shell.home, "cluster.toml");
+  await writeFile(file, stringify(sections));
+  const from = { repository: backup.repository, commit: backup.commit };
+  const waitMs = call.duration("timeout") ?? null;
+  await bootstrapCluster(
+    { file, from, waitMs, rollback: false, remote: remoteOf(recovery), isDrill: true, adapt: adaptForDrill },
+    shell,
+    steps,
+  );
+
+  const connection = await connectContext(chooseContext(await readContexts(shell.home), recovery.name, undefined));
+  const session = { api: connection.api, context: connection.context, call, shell };
+  const restored = await restoreLostVolumes(session).finally(() => connection.close());
+
+  const things: WantedThing[] = [];
+  for await (const thing of backup.reader.things(backup.commit)) things.push(thing);
+  const expected = new Set([
+    ...listCoveredVolumes(things, configuration).map(({ id }) => id),
+    ...restored.volumes.flatMap(({ volume, source }) => (source.kind === "backup" ? volume : [])),
+  ]);
+  return {
+    volumes: restored.volumes.length - restored.notBack.length,
+    uncovered: restored.notBack.flatMap(({ volume }) => (expected.has(volume) ? [] : volume)),
+    faults: [
+      ...restored.notBack.flatMap(({ volume, what }) => (expected.has(volume) ? what : [])),
+      ...steps.warnings.filter((text) => text.includes(notCopiedText)),
+    ],
+  };
+}
+
+export function adaptForDrill(things: readonly WantedThing[]): readonly WantedThing[] {
+  return things.flatMap((thing) => {
+    const adapt = adapters[thing.noun];
+    return adapt === undefined ? [] : { ...thing, wanted: adapt(thing.wanted as never) };
+  });
+}
+
+function disarm(spec: WorkloadSpec): WorkloadSpec {
+  const unplaceable: WorkloadSpec = {
+    ...spec,
+    // A daemon's volume is restored only on the node whose name it has.
+    type: spec.type === "daemon" ? "service" : spec.type,
+    constraints: { ...spec.constraints, pool: "no-node-of-a-drill" },
+  };
+  if (spec.backup === undefined) return unplaceable;
+  const { schedule: _schedule, snapshotSchedule: _snapshotSchedule, drillSchedule: _drillSchedule, ...backup } = spec.backup;
+  return { ...unplaceable, backup };
+}
+
+/** As after a migration. A volume on shared storage would otherwise be restored over the real data. */
+function moveIntoFolder(row: VolumeRow): unknown {
+  const { location: _location, options: _options, attachedTo: _attachedTo, formerly = [], ...rest } = row;
+  return { ...rest, node: "n1", driver: "folder", formerly: [...formerly, storageOf(row)] };
+}

@@ -1,0 +1,76 @@
+/** The cluster file of a rebuilt cluster: the old one from the backup, with the new place. */
+import { join } from "node:path";
+import type { ClusterRow } from "@aether/core/internal/cluster/cluster/state";
+import { cloudNames } from "@aether/core/internal/config/cloud-settings";
+import { renderClusterFile } from "@aether/core/internal/config/write-cluster-file";
+import { writeDurably } from "@aether/system/internal/durable-file";
+import { parse, stringify } from "smol-toml";
+import { secretsFolder } from "../../base/home/home.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { parseHostEntry } from "../hosts/placement.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
+import type { Recovery } from "../recovery-file/format.ts";
+import { buildSecuritySection } from "../recovery-file/read.ts";
+import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
+
+export interface Sections {
+  readonly cluster: { readonly name: string; readonly size?: number };
+  readonly cloud: { readonly provider: string; readonly packages?: readonly string[]; readonly standard_packages?: boolean };
+  readonly hosts?: readonly { readonly address: string }[];
+  readonly backup?: object | undefined;
+  readonly volume_backup?: object | undefined;
+}
+
+const parseSections = (text: string): Sections => parse(text) as unknown as Sections;
+
+export async function chooseSections(row: ClusterRow, call: Invocation, shell: Shell): Promise<Sections> {
+  const old = parseSections(renderClusterFile(row));
+  const hosts = [...new Set(call.texts("host"))];
+  const file = call.text("cluster-file");
+  if (file === undefined) return hosts.length === 0 ? old : moveToHosts(old, hosts);
+  if (hosts.length > 0) throw usage("--host and --cluster-file do not go together", "put the hosts into that file");
+  const given = parseSections((await readClusterFile(file, shell)).result.text);
+  return {
+    ...given,
+    cluster: { ...given.cluster, name: row.name },
+    backup: old.backup,
+    volume_backup: old.volume_backup ?? given.volume_backup,
+  };
+}
+
+/** Fewer hosts than the cluster had give the largest odd size that fits. Further ones are spare. */
+export function moveToHosts(old: Sections, hosts: readonly string[]): Sections {
+  const ofPlace = new Set(["local", "pools", ...cloudNames]);
+  const fitting = Math.min(old.cluster.size ?? 3, hosts.length);
+  const { provider, packages = [] } = old.cloud;
+  return {
+    ...Object.fromEntries(Object.entries(old).filter(([section]) => !ofPlace.has(section))),
+    cluster: { name: old.cluster.name, size: fitting % 2 === 1 ? fitting : fitting - 1 },
+    // New hosts need restic and an engine, even if the old ones got them by hand.
+    cloud: { standard_packages: true, ...(provider === "hosts" ? old.cloud : { provider: "hosts", packages }) },
+    hosts: hosts.map(parseHostEntry),
+  };
+}
+
+const tokenPathOf = ({ name }: Recovery): string => `${name}/backup-token`;
+
+export async function saveSecrets(recovery: Recovery, home: string): Promise<void> {
+  const { name, clusterSecret, remoteToken } = recovery;
+  await keepRotatedSecret(home, name, clusterSecret);
+  if (remoteToken !== null) await writeDurably(join(secretsFolder(home), tokenPathOf(recovery)), `${remoteToken}\n`, 0o600);
+}
+
+/** The text of a file that names what {@link saveSecrets} saves. */
+export async function renderWithSecrets(sections: Sections, recovery: Recovery): Promise<string> {
+  const backup = {
+    ...sections.backup,
+    // A backup from elsewhere may name another remote, which must not get this token.
+    remote: recovery.remote,
+    remote_user: recovery.remoteUser,
+    remote_ca: recovery.remoteCa ?? undefined,
+    remote_token: recovery.remoteToken === null ? undefined : `\${secrets:${tokenPathOf(recovery)}}`,
+  };
+  return stringify({ ...sections, security: await buildSecuritySection(recovery), backup });
+}

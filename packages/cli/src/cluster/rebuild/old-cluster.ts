@@ -1,0 +1,63 @@
+/** What is left of the cluster that a rebuild replaces: members that still run, and its folder on this computer. */
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdir, rename } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { connect } from "node:tls";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { forgetCluster, readContexts } from "../../base/context/contexts.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import type { Recovery } from "../recovery-file/format.ts";
+
+const probeMs = 5_000;
+
+/** The addresses at which a member answers, of all that the file, the backup and this computer know. */
+export async function findLivingMembers(
+  recovery: Recovery,
+  addresses: readonly string[],
+  home: string,
+): Promise<readonly string[]> {
+  const { name, clusterSecret, endpoints } = recovery;
+  const ca = (await deriveCa(clusterSecret, name)).certificate;
+  const known = (await readContexts(home)).contexts.flatMap((context) =>
+    context.cluster.name === name ? context.endpoints : [],
+  );
+  const all = [...new Set([...endpoints, ...addresses, ...known])];
+  const answers = await Promise.all(all.map((address) => isMemberAt(address, ca)));
+  return all.filter((_, at) => answers[at]);
+}
+
+/** A member that lives has newer data than any backup, and two clusters would write to the same repositories. */
+export function refuseLivingCluster(name: string, living: readonly string[]): void {
+  if (living.length === 0) return;
+  throw new Failure(
+    exit.rejected,
+    `${name} is not lost: a member answers at ${living.join(", ")}; nothing was changed`,
+    "see: aether cluster status; without a quorum: aether cluster recover --help; to rebuild all the same, switch its machines off",
+  );
+}
+
+/** A server that has taken over the address has no certificate of the cluster's CA. */
+async function isMemberAt(address: string, ca: string): Promise<boolean> {
+  const target = parseAddress(address);
+  if (target === null) return false;
+  const socket = connect({ ...target, ca, checkServerIdentity: () => undefined }).on("error", () => undefined);
+  const isMember = await succeeds(once(socket, "secureConnect", { signal: AbortSignal.timeout(probeMs) }));
+  socket.destroy();
+  return isMember;
+}
+
+/** Nothing is deleted: the folder of a local cluster holds its volumes. */
+export async function setOldFolderAside(name: string, shell: Shell): Promise<void> {
+  const { root } = clusterFolder(shell.home, name);
+  await forgetCluster(shell.home, name);
+  if (!existsSync(root)) return;
+  const aside = join(shell.home, "lost", `${name}-${Date.now()}`);
+  await mkdir(dirname(aside), { recursive: true, mode: 0o700 });
+  await rename(root, aside);
+  shell.err(`note: the old cluster's folder is now ${aside}\n`);
+}

@@ -1,0 +1,174 @@
+/**
+ * `aether cluster rebuild FILE`: a bootstrap from the backup, then the restore of the volumes, then the wait for visitors. Each part finds out
+ * what an earlier run has done. The cluster file that this command writes stays until all serves, and so marks a rebuild as unfinished.
+ */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import { chooseContext, readContexts } from "../../base/context/contexts.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { readJournal } from "../../base/home/journal.ts";
+import { awaitServing } from "../../base/placement/await-serving.ts";
+import { shortCommit } from "../../base/repository/commit-text.ts";
+import { renderLooseEnds } from "../../base/repository/not-restored.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
+import { describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
+import { restoreLostVolumes } from "../../storage/recovery/restore-lost.ts";
+import type { Session } from "../../storage/volume/backup-api.ts";
+import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
+import { releaseLaterVolumes } from "../bootstrap/later-volumes.ts";
+import { noteInheritedAgents } from "../node/inherited-agents.ts";
+import { Steps } from "../provision/steps.ts";
+import type { Recovery } from "../recovery-file/format.ts";
+import { choosePlace, fetchBackedUpCluster, readRecoveryFile, type BackedUpCluster } from "../recovery-file/read.ts";
+import { chooseSections, renderWithSecrets, saveSecrets, type Sections } from "./new-file.ts";
+import { findLivingMembers, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { readActiveAgents } from "../../base/nodes/roster.ts";
+
+/** New hosts have yet to fetch every image. */
+const servingMs = 600_000;
+
+const lastSteps: readonly LooseEnd[] = [
+  { what: "the addresses: point your DNS names at the new entrances", command: "aether ingress list" },
+  {
+    what: "the remote takes no new backup until you replace the old cluster's; check your data first",
+    command: "aether backup push --force",
+  },
+];
+
+export const run: Run = async (call, shell) => {
+  const recovery = await readRecoveryFile(call.arg("file"), shell);
+  const { name } = recovery;
+  const from = choosePlace(recovery, call.text("from-backup"));
+  const old = await fetchBackedUpCluster(recovery, from, shell);
+  const sections = await chooseSections(old.row, call, shell);
+  if (call.switched("dry-run")) {
+    const plan = { name, dryRun: true, commit: old.commit, at: old.at, provider: sections.cloud.provider };
+    printResult(call, shell, plan, `${formatPlan(old, sections)}\nnothing was changed`);
+    return exit.done;
+  }
+  const file = await beginOrResume({ call, shell }, recovery, old, sections);
+
+  const steps = new Steps(shell, true);
+  const asked = { file, from, waitMs: call.duration("timeout") ?? null, rollback: false, ignored: call.texts("ignore-check") };
+  await bootstrapCluster(asked, shell, steps);
+  for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
+  shell.err(steps.hostSummary);
+  await noteInheritedAgents(shell, name);
+
+  const connection = await connectContext(chooseContext(await readContexts(shell.home), name, undefined));
+  await restoreApplications({ api: connection.api, context: connection.context, call, shell }, steps, old).finally(() =>
+    connection.close(),
+  );
+  await rm(file);
+  return exit.done;
+};
+
+function formatPlan({ row, commit, at }: BackedUpCluster, { cluster, cloud, hosts }: Sections): string {
+  const place = hosts?.map(({ address }) => address).join(", ") ?? `provider ${cloud.provider}`;
+  return (
+    `this makes ${row.name} again with ${counted(cluster.size ?? 3, "member")} on ${place}, ` +
+    `from commit ${shortCommit(commit)} of ${momentText(at)}, and restores its volumes`
+  );
+}
+
+/** Returns the path of the new cluster's file. */
+async function beginOrResume(
+  { call, shell }: { readonly call: Invocation; readonly shell: Shell },
+  recovery: Recovery,
+  old: BackedUpCluster,
+  sections: Sections,
+): Promise<string> {
+  const folder = clusterFolder(shell.home, recovery.name);
+  const file = join(folder.root, "rebuild.toml");
+  const text = await renderWithSecrets(sections, recovery);
+  const begun = await readIfThere(file);
+  const living = await findLivingMembers(recovery, old.addresses, shell.home);
+  const isForming = begun !== null && (await readJournal(folder.journal))?.state !== "ready";
+  // While the cluster forms, other hosts correct the first run. A ready one that does not answer has been lost again.
+  if (isForming || (begun === text && living.length > 0)) {
+    await confirm(shell, `this goes on with the unfinished rebuild of ${recovery.name}`, call.switched("yes"));
+  } else {
+    refuseLivingCluster(recovery.name, living);
+    shell.err(`${formatPlan(old, sections)}\n`);
+    await confirm(shell, "the old cluster's machines must stay off", call.switched("yes"));
+    await setOldFolderAside(recovery.name, shell);
+  }
+  await saveSecrets(recovery, shell.home);
+  await writeDurably(file, text, 0o600);
+  return file;
+}
+
+async function restoreApplications(session: Session, { journal }: Steps, old: BackedUpCluster): Promise<void> {
+  const { api, call, shell } = session;
+  const { laterVolumes = [], notBack: leftBehind = [] } = journal.fromBackup ?? {};
+  const labelled = await restoreLabels(api, old);
+  const done = ["volume", "app restore", "alert receiver resume", ...labelled.map((node) => `node label ${node}`)];
+  const next = leftBehind.filter(({ command }) => !done.some((words) => command.startsWith(`aether ${words} `)));
+  // The agents in this list may be what the restores wait for.
+  shell.err(renderLooseEnds(next));
+  await awaitAgents(api);
+  await releaseLaterVolumes(api, laterVolumes);
+  const { volumes, notBack } = await restoreLostVolumes(session);
+  const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
+  await resumeReceivers(api);
+  shell.err(await askForSuspendedSources(api));
+
+  const lines = [
+    `${journal.name} is rebuilt: ${counted(volumes.length - notBack.length, "volume")} restored${await describeServing(api)}`,
+    ...lastSteps.map(({ what, command }) => `next: ${what}\n  ${command}`),
+  ];
+  printResult(
+    call,
+    shell,
+    { name: journal.name, dryRun: false, volumes, notBack, down, next: [...lastSteps, ...next] },
+    lines.join("\n"),
+  );
+  requireAllBack(notBack, down);
+}
+
+/**
+ * Workloads are placed by the labels, pool and class of their nodes, so each member gets those of its namesake. What the new member has of its
+ * own stays. Limits of capacity were about the old hardware. Returns the names of these members.
+ */
+async function restoreLabels(api: Api, { profiles }: BackedUpCluster): Promise<readonly string[]> {
+  const labelled: string[] = [];
+  for (const { name, agent } of await readActiveAgents(api)) {
+    const old = profiles.get(name);
+    if (old === undefined || agent === undefined) continue;
+    const body = {
+      labels: { ...old.labels, ...agent.labels },
+      ...(agent.pool === "default" && { pool: old.pool }),
+      ...(agent.class === "default" && { class: old.class }),
+    };
+    await clientOf(api).agents.label(name, once({ body }));
+    labelled.push(name);
+  }
+  return labelled;
+}
+
+/** No job runs until every agent of the backup has reported, or a person has given it up. */
+async function awaitAgents(api: Api): Promise<void> {
+  const hint =
+    "if the old agents are lost too: aether agent abandon; if there are none: aether cluster scale --agents N; then run this again";
+  await waitFor({ what: "all agents have reported", withinMs: 30_000, everyMs: 500, hint }, async () =>
+    (await clientOf(api).generation.get()).settled ? { ready: null } : { waiting: "an agent is missing" },
+  );
+}
+
+/** A restore pauses them, in case that the old cluster still sends. */
+async function resumeReceivers(api: Api): Promise<void> {
+  const { receivers } = await clientOf(api).receivers.list();
+  for (const { name, state } of receivers) if (state === "restored") await clientOf(api).receivers.resume(name, once());
+}

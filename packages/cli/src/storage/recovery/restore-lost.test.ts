@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import { chooseWholeBackup } from "./restore-lost.ts";
+
+const volumes = ["db", "uploads"].map((volume) => ({ volume, backup: "b", consistency: "frozen" as const }));
+const whole = { id: "set", at: 0, bytes: 1, oneMoment: true, volumes, missing: [], obstacle: null };
+const sets = { backups: [whole, { ...whole, id: "foreign", madeFor: "wiki" }], obstacle: null };
+const lost = (volume: string, hours = 0) => ({
+  volume,
+  name: volume,
+  source: { kind: "backup" as const, backup: "b", at: hours * 3_600_000 },
+});
+
+it("an application comes back from its own whole backup, unless that is more than a day behind", () => {
+  expect(chooseWholeBackup(sets, [lost("db", 23), lost("uploads")])).toBe(whole);
+  expect(chooseWholeBackup(sets, [lost("db", 25), lost("uploads")])).toBeUndefined();
+});
+
+it("no whole backup replaces a volume that is not lost", () => {
+  expect(chooseWholeBackup(sets, [lost("db")])).toBeUndefined();
+});

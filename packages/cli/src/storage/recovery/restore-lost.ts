@@ -1,0 +1,122 @@
+/**
+ * Fills the volumes of a cluster that was made from a backup. A rebuild and a drill both run this. It touches only volumes of which the
+ * cluster has nothing but the record, so it can run again at any time.
+ *
+ * 1. The restores of an interrupted run end.
+ * 2. Nodes read the repositories, because a new cluster knows no backup.
+ * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment.
+ * 4. Every other volume comes back from its own newest backup.
+ */
+import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { readActiveAgents } from "../../base/nodes/roster.ts";
+import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
+import { foreignText, newerForeignText } from "../volume/backup-text.ts";
+import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
+
+export interface RestoredData {
+  readonly volumes: readonly VolumeRecovery[];
+  readonly notBack: readonly NotBack[];
+}
+
+/** While whole backups fail, each volume is backed up alone. One moment is not worth more than this much of their data. */
+const wholeBackupLagMs = 86_400_000;
+
+export async function restoreLostVolumes(session: Session): Promise<RestoredData> {
+  const { api } = session;
+  const openJobs = [...(await readCatalogs(api, undefined)).values()].flatMap(({ jobs }) => jobs);
+  for (const { id, task } of openJobs) if (task.kind === "restore") await orNull(awaitJob(session, id));
+
+  const volumes: VolumeRecovery[] = [];
+  const notBack: NotBack[] = [];
+  const byApplication = Map.groupBy(await listLostVolumes(api), ({ fullName }) => fullName?.split("/")[0]);
+  for (const [application, lost] of byApplication) {
+    const newest: VolumeRecovery[] = [];
+    for (const volume of lost) newest.push(await planFromRepository(session, volume));
+    const restored = await restoreTogether(session, application, newest);
+    volumes.push(...restored.volumes);
+    notBack.push(...restored.notBack);
+  }
+  return { volumes, notBack };
+}
+
+/** An agent that joined by hand and has followed the new cluster still has its data, also before it has measured it. */
+async function listLostVolumes(api: Api): Promise<readonly VolumeShown[]> {
+  const survivors = (await readActiveAgents(api)).filter(
+    ({ member, agent }) => member === 0 && agent?.managed === false && agent.contact === "reachable",
+  );
+  const catalogs = await readCatalogs(api, undefined);
+  const { items } = await allItems(api, volumesRoute, {});
+  return items.filter(
+    ({ id, node, deleting }) =>
+      catalogs.get(id)?.isDataGone === true && !deleting && survivors.every(({ name }) => name !== node),
+  );
+}
+
+async function planFromRepository(session: Session, volume: VolumeShown): Promise<VolumeRecovery> {
+  const { api, shell } = session;
+  const { id } = volume;
+  const nothing = { backups: [], answeringNodes: [], hasReadyPeers: false };
+  const { repository } = await readCatalog(api, id);
+  if (repository === null) return planRecovery(volume, nothing);
+  try {
+    const { outcome } = await awaitJob(session, await requestJob(api, id, { kind: "list", from: id }));
+    const { backups = [], foreign = [], isRepositoryMissing = false } = outcome;
+    const newest = backups.at(-1);
+    const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
+    if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
+    shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
+    return planRecovery(volume, { ...nothing, backups });
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    // Its backups may well exist, so nothing suggests giving the data up.
+    const command = `aether volume backup list ${id} --refresh`;
+    return { ...planRecovery(volume, nothing), source: { kind: "none", why: error.message, command } };
+  }
+}
+
+async function restoreTogether(
+  session: Session,
+  application: string | undefined,
+  newest: readonly VolumeRecovery[],
+): Promise<RestoredData> {
+  const { api, shell } = session;
+  const sets =
+    application === undefined ? null : await clientOf(api).applicationBackups.list(application, {}).catch(nullIfNotFound);
+  const whole = sets === null ? undefined : chooseWholeBackup(sets, newest);
+  const volumes = newest.map((each) => takeFromWhole(each, whole));
+  for (const volume of volumes) shell.err(`${formatRecovery(volume, Date.now())}\n`);
+  if (application !== undefined && whole !== undefined) await restoreWhole(session, application, whole.id);
+  const isLost = async (id: string) => (await readCatalog(api, id)).isDataGone === true;
+  return { volumes, notBack: await bringBack(session, volumes, isLost) };
+}
+
+/** Such a restore replaces all volumes of the application, so each of them must be lost. */
+export function chooseWholeBackup(
+  sets: Pick<SetsShown, "backups" | "obstacle">,
+  lost: readonly VolumeRecovery[],
+): SetShown | undefined {
+  const whole = sets.backups.findLast(({ obstacle, madeFor }) => obstacle === null && madeFor === undefined);
+  if (whole === undefined || sets.obstacle !== null) return undefined;
+  const isReplaceable = (id: string): boolean =>
+    lost.some(({ volume, source }) => volume === id && source.kind === "backup" && source.at <= whole.at + wholeBackupLagMs);
+  return whole.volumes.every(({ volume }) => isReplaceable(volume)) ? whole : undefined;
+}
+
+function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): VolumeRecovery {
+  const part = whole?.volumes.find(({ volume }) => volume === recovery.volume);
+  if (whole === undefined || part === undefined) return recovery;
+  return { ...recovery, source: { kind: "backup", backup: part.backup, at: whole.at } };
+}
+
+/** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */
+async function restoreWhole(session: Session, application: string, backup: string): Promise<void> {
+  const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body: { backup } })));
+  for (const job of requested?.answer.jobs ?? []) await orNull(awaitJob(session, job));
+}

@@ -1,0 +1,52 @@
+/** The keys of `[volume_backup]` in the cluster file. They are those of a workload's `[backup]`, whose rules check their values. */
+import * as is from "./cluster-values.ts";
+import { key } from "./toml/keys.ts";
+
+export const volumeBackupDefaults = { schedule: "30 2 * * *", method: "snapshot", max_pause: "30s", verify_percent: 2 } as const;
+export const defaultRetention = { keep_daily: 7, keep_weekly: 4, keep_monthly: 6 } as const;
+
+const line = is.optionalText(/^\P{Cc}{1,2300}$/u, "one line, as in a workload's [backup]");
+const reference = is.optionalText(/^\$\{secrets:[^{}]{1,512}\}$/, "one reference to a secret of the cluster");
+const secret = (name: string, doc: string) =>
+  key({ ...reference, secret: true as const, staysReference: true as const }, `"\${secrets:backup/${name}}"`, "none", doc);
+const count = is.optional(is.whole([1, 10_000]));
+const keep = (name: keyof typeof defaultRetention, doc: string) =>
+  key(count, String(defaultRetention[name]), `${defaultRetention[name]}, if no keep_ key is set`, doc);
+
+export const volumeBackup = is.struct({
+  repository: key(
+    { ...line, unshown: true },
+    '"s3:https://s3.example.com/backups"',
+    "there is no default policy",
+    "Where restic keeps the backups: S3, SFTP, or a folder that every node mounts from elsewhere.",
+  ),
+  password: secret("password", "It encrypts the repository."),
+  access_key: secret("access-key", "For S3."),
+  secret_key: secret("secret-key", "For S3."),
+  region: key(line, '"eu-central-1"', "the server is asked", "For S3."),
+  ssh_key: secret("ssh-key", "For SFTP: a private key without a passphrase."),
+  host_key: key(line, '"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAA"', "none", "For SFTP: the server's public key."),
+  schedule: key(line, '"@hourly"', `\`${volumeBackupDefaults.schedule}\``, 'When backups are made. With "none", only by hand.'),
+  time_zone: key(line, '"Europe/Berlin"', "UTC", "Of the schedule."),
+  method: key(
+    is.optional(is.choice(["snapshot", "live"], "snapshot or live")),
+    '"live"',
+    volumeBackupDefaults.method,
+    "Whether a backup reads a copy made while the instance is frozen, or the live files.",
+  ),
+  max_pause: key(line, '"1m"', volumeBackupDefaults.max_pause, "How long an instance may be frozen. Then the backup fails."),
+  keep_hourly: key(count, "24", "none", "Keeps the last backup of so many hours that have one."),
+  keep_daily: keep("keep_daily", "The same for days."),
+  keep_weekly: keep("keep_weekly", "The same for weeks."),
+  keep_monthly: keep("keep_monthly", "The same for months."),
+  verify_percent: key(
+    is.optional(is.whole([0, 100])),
+    "10",
+    String(volumeBackupDefaults.verify_percent),
+    "The share of the whole repository that is read back after each volume's backup.",
+  ),
+});
+export type VolumeBackupSection = typeof volumeBackup.Type;
+
+export const volumeBackupIn = (configuration: unknown): VolumeBackupSection | undefined =>
+  (configuration as { readonly volume_backup?: VolumeBackupSection } | null | undefined)?.volume_backup;
