@@ -6,7 +6,7 @@ import { PageShell } from "./testing/page-shell.ts";
 
 const docs = join(import.meta.dirname, "../../../docs");
 /** The second needs machines to log in to: hosts/pages.process.test.ts types it. The others have no transcript. */
-const untyped = ["README.md", "machine-lost.md", "rollout-stopped.md", "bond-flip.md", "clock-ahead.md"];
+const untyped = ["README.md", "machine-lost.md", "rollout-stopped.md", "bond-flip.md", "clock-ahead.md", "laptop-lost.md"];
 const runbooks = readdirSync(join(docs, "runbooks")).filter((name) => name.endsWith(".md") && !untyped.includes(name));
 const pages = [
   "start/getting-started.md",

@@ -591,6 +591,7 @@ const entries = [
   ["SuccessorReleased", { noun: "successor", times: [] }],
   ["VmRouteSet", { noun: "vm-route", times: [] }],
   ["VmRouteRemoved", { noun: "vm-route", times: [] }],
+  ["HostsRecorded", { noun: "host-record", times: [] }],
   ["PublicAddressObserved", { noun: "public-address", times: [] }],
   ["AlertRuleSet", { noun: "alert-rule", times: [] }],
   ["AlertRuleRemoved", { noun: "alert-rule", times: [] }],

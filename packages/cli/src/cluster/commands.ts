@@ -19,6 +19,7 @@ import { sinkCommands, sinkGroup } from "../sites/audit-sink/commands.ts";
 import { replaceCommands } from "./replace/commands.ts";
 import { recoverNodeCommand } from "./dead-node/commands.ts";
 import { rebuildCommand } from "./rebuild/commands.ts";
+import { attachCommands } from "./attach/commands.ts";
 
 export const cluster: Domain = {
   heading: "Cluster",
@@ -39,6 +40,7 @@ export const cluster: Domain = {
   commands: [
     ...clusterCommands,
     rebuildCommand,
+    ...attachCommands,
     ...claimCommands,
     ...upgradeCommands,
     ...signerCommands,

@@ -37,6 +37,8 @@ export interface HostsOptions {
   readonly settings: HostsSettings;
   /** The path of this computer's record of installations. */
   readonly records: string;
+  /** Called after each change of that record, before a host is touched for it. */
+  readonly onRecorded?: (() => Promise<void>) | undefined;
   readonly logins: Logins;
   /** For power commands. */
   readonly env: Environment;
@@ -111,7 +113,7 @@ export class HostInstances {
     const fresh = { id: `${spec.name}.${randomBytes(8).toString("hex")}`, host, labels, createdAt: Date.now() };
     // A host has one installation at most. So has a node, apart from abandoned ones.
     const isRival = (one: Installation): boolean => one.host === host || (nodeOf(one) === spec.name && one.abandoned !== true);
-    const records = await changeInstallations(this.options.records, (all) => (all.some(isRival) ? all : [...all, fresh]));
+    const records = await this.#changeRecords((all) => (all.some(isRival) ? all : [...all, fresh]));
     const record = records.find(isRival) ?? fresh;
     // An existing record is accepted only if it is of this very request.
     const conflict = adoptionFault(record.labels, spec, `${nodeOf(record)} on ${record.host}`);
@@ -149,7 +151,7 @@ export class HostInstances {
   }
 
   async forget(id: string): Promise<void> {
-    await changeInstallations(this.options.records, (all) => all.filter((one) => one.id !== id));
+    await this.#changeRecords((all) => all.filter((one) => one.id !== id));
   }
 
   /** Marks the installation as abandoned, so that its node may get another instance. The host stays taken until this one is deleted. */
@@ -238,8 +240,14 @@ export class HostInstances {
     return record;
   }
 
+  async #changeRecords(change: Parameters<typeof changeInstallations>[1]): Promise<readonly Installation[]> {
+    const records = await changeInstallations(this.options.records, change);
+    await this.options.onRecorded?.();
+    return records;
+  }
+
   async #replace(record: Installation): Promise<void> {
-    await changeInstallations(this.options.records, (all) => all.map((one) => (one.id === record.id ? record : one)));
+    await this.#changeRecords((all) => all.map((one) => (one.id === record.id ? record : one)));
   }
 }
 

@@ -522,6 +522,9 @@ export const clientRoutes = {
     set: "PUT /v1/vm-routes/{name}",
     remove: "DELETE /v1/vm-routes/{name}",
   },
+  hostRecord: {
+    get: "GET /v1/host-record",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -727,6 +730,7 @@ export interface DeclaredGroups {
   provisionings: typeof import("../bundles/provisioning/routes.ts").provisioningRoutes;
   roleRemovals: typeof import("../bundles/role-removal/routes.ts").roleRemovalRoutes;
   vmRoutes: typeof import("../delivery/vm-route/routes.ts").vmRouteRoutes;
+  hostRecord: typeof import("../cluster/host-record/routes.ts").hostRecordRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;

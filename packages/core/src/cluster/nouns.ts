@@ -11,6 +11,7 @@ import { node } from "./member/node.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 import { publicAddress } from "./public-address/public-address.ts";
+import { hostRecord } from "./host-record/host-record.ts";
 
 export const clusterDomain: Domain = {
   nouns: [
@@ -25,5 +26,6 @@ export const clusterDomain: Domain = {
     agent,
     generation,
     publicAddress,
+    hostRecord,
   ],
 };

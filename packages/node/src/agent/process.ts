@@ -37,6 +37,7 @@ import { emptyView, ownView } from "./link/view.ts";
 import { Warnings } from "./warnings.ts";
 import { observerWork } from "./sites/observer.ts";
 import { hostname } from "node:os";
+import { findHostAddress } from "./workloads/resources/host-address.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
 
@@ -266,6 +267,7 @@ export class AgentProcess {
   /** `agent` is first called after the first orders. */
   #workOptions(node: string, key: string, boot: string, agent: () => Agent): NodeWorkOptions {
     const { log, workloadHost, watchdog, upstreams, dnsPort, memberFolder } = this.#host;
+    const findAddress = memberFolder === undefined ? addressTowards : findHostAddress;
     return {
       node,
       key,
@@ -280,7 +282,7 @@ export class AgentProcess {
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),
       fetchSecrets: secretFetcher(key, agent),
       fetchStaleSecrets: secretFetcher(key, agent, () => agent().orders.view.epoch),
-      address: async () => workloadHost ?? addressTowards([agent().session.member ?? [], agent().access.addresses].flat()),
+      address: async () => workloadHost ?? findAddress([agent().session.member ?? [], agent().access.addresses].flat()),
       link: {
         certificate: () => agent().access.certificate,
         dialMember: (path) => dialStream(makeDial(key), agent().session.member ?? "", agent().access, path),

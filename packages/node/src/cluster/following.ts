@@ -42,6 +42,8 @@ export function followPeers(
     status: () => driver.status(),
     floors: d.watermarks,
     ask: () => {
+      // A changed route is dialled once a link is down. While all links work they stay, so that a wrong route can still be corrected.
+      if (member.transport.stats().some(({ open }) => !open.control)) driver.refreshPeers();
       // There may be no leader because all members have new addresses. Then the configured seeds are newer than the rows.
       const named = store.role.leader === 0 ? d.book.seedAddresses : [];
       return gatherStatuses(http, cluster.id, d.book.others(store.world, named), peerStatusMs);

@@ -1,6 +1,7 @@
 /** Contexts: which cluster a command talks to, at which endpoints, as whom. Kept in `$AETHER_HOME/config.toml`, mode 0600. */
 import { rm } from "node:fs/promises";
-import { dirname } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml/text";
 import { stringify } from "smol-toml";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -8,7 +9,7 @@ import { writeDurably } from "@aether/system/internal/durable-file";
 import { exit, Failure } from "../terminal/failure.ts";
 import { suggest } from "../terminal/suggest.ts";
 import { homePath, readTextIfThere } from "../terminal/text-file.ts";
-import { contextsFile, importedFiles } from "../home/home.ts";
+import { clusterFolder, contextsFile, importedFiles } from "../home/home.ts";
 
 export interface Context {
   readonly name: string;
@@ -40,13 +41,13 @@ export async function readContexts(home: string): Promise<Contexts> {
     throw new Failure(exit.failed, `${path}:${line}:${column} cannot be read: ${message}; right is: ${expected}`, hint);
   }
   try {
-    return decode(parsed.tree);
+    return decode(parsed.tree, home);
   } catch (error) {
     throw new Failure(exit.failed, `${path} cannot be read: ${errorText(error)}`, hint);
   }
 }
 
-function decode(root: Record<string, unknown>): Contexts {
+function decode(root: Record<string, unknown>, home: string): Contexts {
   const tables = Object.entries(asTable(root["contexts"] ?? {}, "contexts"));
   const contexts = tables.map(([name, value]): Context => {
     const table = asTable(value, `contexts.${name}`);
@@ -63,13 +64,21 @@ function decode(root: Record<string, unknown>): Contexts {
       name,
       cluster: { id: text("cluster_id"), name: text("cluster") },
       endpoints,
-      ca: homePath(text("ca")),
-      certificate: homePath(text("certificate")),
-      key: homePath(text("key")),
+      ca: inThisHome(home, name, homePath(text("ca"))),
+      certificate: inThisHome(home, name, homePath(text("certificate"))),
+      key: inThisHome(home, name, homePath(text("key"))),
     };
   });
   const current = root["current"];
   return { current: typeof current === "string" ? current : null, contexts };
+}
+
+/** Paths are stored whole, as earlier releases need them. In a copy of the home, a context means the copy's own files. */
+function inThisHome(home: string, context: string, path: string): string {
+  const ownFolders = [clusterFolder("/", context).pki, dirname(importedFiles("/", context).key)];
+  const folder = ownFolders.find((one) => dirname(path).endsWith(one));
+  const here = folder === undefined ? path : join(home, folder, basename(path));
+  return here === path || existsSync(here) ? here : path;
 }
 
 function asTable(value: unknown, name: string): Record<string, unknown> {

@@ -17,7 +17,8 @@ export async function readCredentials(context: Context): Promise<Credentials> {
     try {
       return readFileSync(path, "utf8");
     } catch (error) {
-      const hint = "a context needs the CA, a certificate and its key; an AETHER_HOME that was moved has to be moved back";
+      const hint =
+        "a context needs the CA, a certificate and its key; import the access file again, or see: aether cluster attach --help";
       throw new Failure(exit.failed, `context ${context.name}: ${errorText(error)}`, hint);
     }
   };

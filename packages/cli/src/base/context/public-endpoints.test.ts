@@ -19,7 +19,7 @@ async function imported(endpoints: readonly string[]) {
 
 it("an imported context learns a new machine and forgets the old one, without asking at each command", async () => {
   const { home, context } = await imported(["203.0.113.1:7400", "203.0.113.2:7400"]);
-  const ask = vi.fn<() => Promise<string[]>>(() => Promise.resolve(present));
+  const ask = vi.fn<() => Promise<string[][]>>(() => Promise.resolve([present]));
   const followed = await followPublicEndpoints(home, context, ask);
   expect(followed.endpoints).toEqual(present);
   expect((await readContexts(home)).contexts).toEqual([followed]);
@@ -28,11 +28,19 @@ it("an imported context learns a new machine and forgets the old one, without as
 });
 
 it.each([
-  ["a name", ["cluster.example.com:7400", "203.0.113.2:7400"], present],
-  ["a private address", ["10.0.0.2:7400", "203.0.113.2:7400"], present],
+  ["a tunnel", ["127.0.0.1:7400"], ["127.0.0.1:7400", ...present]],
   ["a proxy's address", ["198.51.100.1:7400"], present],
   ["members that do not answer", ["203.0.113.2:7400"], []],
 ])("a context with %s stays as it is", async (_title, endpoints, answer) => {
   const { home, context } = await imported(endpoints);
-  expect(await followPublicEndpoints(home, context, () => Promise.resolve(answer))).toEqual(context);
+  expect(await followPublicEndpoints(home, context, () => Promise.resolve([answer]))).toEqual(context);
+});
+
+it.each([
+  ["own hosts' names", ["alpha:1", "beta:1"], [["delta:1", "beta:1"]], ["beta:1", "delta:1"]],
+  ["private addresses", ["10.0.0.1:1", "10.0.0.2:1"], [present, ["10.0.0.2:1", "10.0.0.4:1"]], ["10.0.0.2:1", "10.0.0.4:1"]],
+  ["a name that a person has added", ["example.com:1", "203.0.113.2:7400"], [present], [...present, "example.com:1"]],
+])("a context with %s follows the members", async (_title, endpoints, lists, expected) => {
+  const { home, context } = await imported(endpoints);
+  expect((await followPublicEndpoints(home, context, () => Promise.resolve(lists))).endpoints).toEqual(expected);
 });

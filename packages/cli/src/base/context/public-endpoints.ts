@@ -1,4 +1,4 @@
-/** Before a command connects: an imported context follows the members of a cloud cluster, whose new machines have new addresses. */
+/** Before a command connects: its context follows the members, whose new machines have new addresses. */
 import { stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { addressScopeOf } from "@aether/core/internal/kernel/address-scope";
@@ -8,23 +8,22 @@ import { clientOf } from "./api.ts";
 import { isImported, saveContext, type Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
 import { openHttpsApi } from "./https-api.ts";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
+import { clusterFolder } from "../home/home.ts";
 
 const askEveryMs = 60_000;
 const askMs = 1_000;
 
 /** Resolves with the context as it is saved now. */
 export async function followPublicEndpoints(home: string, context: Context, ask = askMembers): Promise<Context> {
-  // A name or a private address is a person's choice.
-  const isPublic = context.endpoints.every((endpoint) => addressScopeOf(endpoint) === "public");
-  if (!isPublic || !isImported(home, context)) return context;
+  // Loopback is a local cluster or a tunnel. A context with files elsewhere was written by a person.
+  const isOnLoopback = context.endpoints.every((endpoint) => isLoopback(parseAddress(endpoint)?.host ?? ""));
+  const isOurs = isImported(home, context) || dirname(context.key) === clusterFolder(home, context.name).pki;
+  if (isOnLoopback || !isOurs) return context;
   try {
     if (!(await claimTurn(context))) return context;
-    const endpoints = await ask(context);
-    const kept = context.endpoints.filter((endpoint) => endpoints.includes(endpoint));
-    const added = endpoints.filter((endpoint) => !kept.includes(endpoint));
-    // Without a common address, the answer came through a proxy, or there was none.
-    if (kept.length === 0) return context;
-    const followed = { ...context, endpoints: [...kept, ...added] };
+    const followed = { ...context, endpoints: followEndpoints(context.endpoints, await ask(context)) };
+    if (followed.endpoints.join() === context.endpoints.join()) return context;
     await saveContext(home, followed, false);
     return followed;
   } catch (error) {
@@ -32,6 +31,17 @@ export async function followPublicEndpoints(home: string, context: Context, ask 
     if (!(error instanceof Failure) && errnoOf(error) === undefined) throw error;
     return context;
   }
+}
+
+/** `lists` has the members' addresses in each of their networks. The context stays in the network that it has an address of. */
+function followEndpoints(known: readonly string[], lists: readonly (readonly string[])[]): readonly string[] {
+  const present = lists.find((list) => list.some((endpoint) => known.includes(endpoint)));
+  // Without a common address, the answer came through a proxy, or there was none.
+  if (present === undefined) return known;
+  // An address of another kind, such as a name among IP addresses, may be a person's choice.
+  const scopes = new Set(present.map(addressScopeOf));
+  const chosen = known.filter((endpoint) => !scopes.has(addressScopeOf(endpoint)));
+  return [...new Set([...known.filter((endpoint) => present.includes(endpoint)), ...present, ...chosen])];
 }
 
 /** The time of an empty file tells when the members were last asked. */
@@ -44,12 +54,12 @@ async function claimTurn(context: Context): Promise<boolean> {
 }
 
 /** Asks all at once, because a deleted machine's address is silent. Empty if none answers, which the command itself reports. */
-async function askMembers(context: Context): Promise<readonly string[]> {
+async function askMembers(context: Context): Promise<readonly (readonly string[])[]> {
   // The command itself takes over new CAs. Here, several answers would do so at once.
   const { follow: _follow, ...credentials } = await readCredentials(context);
   const apis = context.endpoints.map((endpoint) => openHttpsApi([endpoint], credentials));
   const answers = apis.map((api) => clientOf(api).nodes.publicEndpoints({ timeoutMs: askMs }));
   const answer = await Promise.any(answers).catch(() => null);
   for (const api of apis) api.close();
-  return answer?.endpoints ?? [];
+  return answer === null ? [] : [answer.endpoints, answer.peers];
 }

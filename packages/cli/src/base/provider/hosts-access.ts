@@ -17,11 +17,17 @@ let logins: Logins | null = null;
 export const ownLogins = (env: Shell["env"]): Logins =>
   (logins ??= new Logins(env, process.stdin.isTTY && process.stderr.isTTY ? terminal : null));
 
-export function openHosts(settings: HostsSettings, folder: ClusterFolder, { env }: Pick<Shell, "env">): HostInstances {
+export function openHosts(
+  settings: HostsSettings,
+  folder: ClusterFolder,
+  { env }: Pick<Shell, "env">,
+  onRecorded?: () => Promise<void>,
+): HostInstances {
   const report = (text: string): void => (process.stderr.isTTY ? writeStatusLine(`${text}\n`) : undefined);
   return new HostInstances({
     settings,
     records: folder.installations,
+    onRecorded,
     logins: ownLogins(env),
     env,
     bundleOf: (host, machine) => prepareBundle(host, folder, machine, { env, report }),

@@ -57,15 +57,17 @@ async function retireVolumes(dataDir: string, retired: string): Promise<void> {
   await rename(volumes, join(retired, `${basename(dirname(dataDir))}-${Date.now()}`));
 }
 
-/** The journal of a cluster that was bootstrapped from here. */
+export const attachHint =
+  "to manage a cluster's machines from here: aether cluster attach --login USER@ADDRESS\n" +
+  "      a local cluster's instances can only be managed where it was bootstrapped (AETHER_HOME)";
+
+/** The journal of a cluster that was bootstrapped from here, or attached. */
 export async function requireJournal(home: string, name: string): Promise<{ journal: Journal; folder: ClusterFolder }> {
   const defaultFolder = clusterFolder(home, name);
   const journal = await readJournal(defaultFolder.journal);
   await refuseHalfRecovered(defaultFolder, name);
   if (journal === null) {
-    const hint =
-      "its instances can only be managed where it was bootstrapped (AETHER_HOME); status, nodes and settings work from here";
-    throw new Failure(exit.notFound, `there is no bootstrap journal of cluster ${name} in ${defaultFolder.root}`, hint);
+    throw new Failure(exit.notFound, `there is no bootstrap journal of cluster ${name} in ${defaultFolder.root}`, attachHint);
   }
   return { journal, folder: clusterFolder(home, name, journal.settings.dataDir) };
 }

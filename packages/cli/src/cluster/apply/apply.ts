@@ -30,6 +30,7 @@ import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 120_000;
 
@@ -47,8 +48,10 @@ export const run: Run = async (call, shell) => {
     say: (text: string) => progress.say(text),
   };
   try {
+    if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
     const work = () => apply(applying, call);
     const done = await (call.switched("dry-run") ? work() : withJournalLock(shell.home, plan.name, work));
+    if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
     progress.end();
     const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
     printResult(

@@ -15,8 +15,9 @@ export const differencesFrom = (cluster: ClusterAnswer, plan: Compared): readonl
     plan.references,
   );
 
-export function changeText(change: Change, { wanted }: Pick<Difference, "wanted">): string {
+export function changeText(change: Change, { now, wanted }: Pick<Difference, "wanted"> & Partial<Difference>): string {
   if (typeof change === "object") return `cannot change: ${change.never}`;
+  if (change === "scale" && Number(wanted) < Number(now)) return "never; the present file: aether cluster export";
   if (change === "scale") return `not by this command: aether cluster scale --members ${String(wanted)}`;
   if (change === "machines") return "for machines made from now on";
   return change === "restart" ? "restarts members, one at a time" : "at once";

@@ -25,6 +25,7 @@ import { findExistingCluster, preflight } from "../provision/provision.ts";
 import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const localWaitMs = 60_000;
 /** A machine takes a minute or two until it runs, and as long to install what it needs. */
@@ -85,11 +86,14 @@ export async function bootstrapCluster(asked: Asked, shell: Shell, steps: Steps)
     const plan = await steps.run("validate configuration", () => readClusterFile(asked.file, shell));
     if (asked.rollback && isLocalPlan(plan))
       throw usage("--rollback is for clouds and hosts", `remove a local cluster: aether cluster destroy ${plan.name}`);
+    await syncJournal(shell, plan.name);
     const journal = await readJournal(clusterFolder(shell.home, plan.name).journal);
     if (journal === null) await refuseImported(shell.home, plan.name);
     // The members' data stays where it is, whatever the file says by now.
     const folder = clusterFolder(shell.home, plan.name, (journal ?? plan).settings.dataDir);
-    return await withClusterLock(folder, "cluster bootstrap", () => bootstrap(asked, shell, steps, plan, folder));
+    const ready = await withClusterLock(folder, "cluster bootstrap", () => bootstrap(asked, shell, steps, plan, folder));
+    if (plan.hosts !== undefined) await syncJournal(shell, plan.name);
+    return ready;
   } catch (error) {
     const failure = error instanceof Failure ? error : machineFault(error);
     throw failure === null ? error : await steps.explain(failure);
@@ -180,9 +184,9 @@ async function build(b: Bootstrap, { from, withArtifacts, ...options }: Asked): 
 
 /** A cloud cluster outlives this computer. */
 function secretNote({ home }: Shell, { name, cloud }: Journal): string {
-  const { secret, root } = clusterFolder(home, name);
+  const { secret } = clusterFolder(home, name);
   if (cloud === undefined || !existsSync(secret)) return "";
-  return `note: the cluster secret is in ${secret}; keep a copy of all of ${root} elsewhere: backups, logins and a recovery need it\n`;
+  return `note: the cluster secret is in ${secret}; keep a copy elsewhere: backups, logins and a recovery need it\n`;
 }
 
 const readyText = (ready: ReadyCluster, isRestored: boolean): string =>

@@ -27,6 +27,7 @@ import { doomedWork } from "./destroy-lost-work.ts";
 import { createdResourcesIn } from "@aether/core/internal/config/created-resources";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import { resourceText } from "../cloud/resource-text.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {
@@ -35,6 +36,7 @@ export const run: Run = async (call, shell) => {
   const name = call.args["name"] ?? plan?.name ?? (await resolveContext(call, shell)).cluster.name;
   if (!/^[a-z0-9][a-z0-9-]{0,62}$/.test(name)) throw new Failure(exit.usage, `${JSON.stringify(name)} is no cluster's name`, "");
   if (plan !== null && plan.name !== name) throw usage(`${file} is the file of ${plan.name}, not of ${name}`, "");
+  const isSilent = (await syncJournal(shell, name)) === "silent";
   const journalFile = clusterFolder(shell.home, name).journal;
   const journalText = await readIfThere(journalFile);
   // The bootstrap's record of what it has made. It is null when the file is missing or damaged, and `journalText` tells which.
@@ -48,13 +50,8 @@ export const run: Run = async (call, shell) => {
   // Once the journal has the cluster's identity, hosts may have been installed by its settings. Before that the cluster file is newer.
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
-    const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};
-    const backups = (cleaned: readonly string[]) => {
-      // A backup folder below /var/lib/aether is removed with the installation. Any other stays.
-      const isOutside = path !== null && !`${path}/`.startsWith("/var/lib/aether/");
-      const left = [...(isOutside ? cleaned.map((host) => `${path} on ${host}`) : []), ...(remote === null ? [] : [remote])];
-      return { left, text: leftText(left) };
-    };
+    if (isSilent) shell.err("note: no member answers, so hosts that another computer has added may be missed\n");
+    const backups = (cleaned: readonly string[]) => backupsLeftOnHosts((journal ?? plan)?.settings, cleaned);
     const { destroyOnHosts } = await import("../hosts/destroy.ts");
     return destroyOnHosts(call, shell, {
       name,
@@ -88,7 +85,8 @@ export const run: Run = async (call, shell) => {
   }
   if (journalText === null) {
     await forgetCluster(shell.home, name);
-    const hint = "aether context list shows what there is; for one in a cloud give its file: --config FILE";
+    const hint =
+      "aether context list shows what there is; for one on machines give its file, which aether cluster export prints: --config FILE";
     throw new Failure(exit.notFound, `there is no cluster ${name} in ${shell.home}`, hint);
   }
   if (journal === null && plan === null && (await hasNoLocalInstances(name, folder))) {
@@ -201,6 +199,14 @@ async function backupsLeft(journal: Journal | null, nodes: readonly string[]): P
   const folders = path === null ? [] : await readdir(path).catch(() => []);
   const ours = folders.filter((name) => nodes.some((node) => name === `${node}.git` || name.startsWith(`${node}.git.aside-`)));
   return [...ours.toSorted().map((name) => join(path ?? "", name)), ...(remote === null ? [] : [remote])];
+}
+
+function backupsLeftOnHosts(settings: Journal["settings"] | undefined, cleaned: readonly string[]) {
+  const { path = null, remote = null } = settings?.backup ?? {};
+  // A backup folder below /var/lib/aether is removed with the installation. Any other stays.
+  const isOutside = path !== null && !`${path}/`.startsWith("/var/lib/aether/");
+  const left = [...(isOutside ? cleaned.map((host) => `${path} on ${host}`) : []), ...(remote === null ? [] : [remote])];
+  return { left, text: leftText(left) };
 }
 
 const leftText = (left: readonly string[]): string =>

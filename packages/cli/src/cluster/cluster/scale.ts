@@ -33,6 +33,7 @@ import { byNodeName, viewCluster } from "../../base/members/members.ts";
 import { readAgents, refuseLoss, someNames } from "../provision/agents.ts";
 import { LocalAgents } from "../provision/local-agents.ts";
 import { checkAgentCount, lostText, scaleAgents, type AgentChanges } from "./scale-agents.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const nodeWaitMs = 120_000;
 /** A machine takes a minute or two until it runs, and as long to install what it needs. */
@@ -63,6 +64,7 @@ export const run: Run = async (call, shell) => {
   }
   const connection = await connect(call, shell);
   const { name } = connection.context.cluster;
+  await syncJournal(shell, name);
   const record = await readLocalRecord(connection, shell.home);
   const progress = follow(shell);
   const withinMs = call.duration("timeout") ?? (isMadeHere(record.journal) ? nodeWaitMs : machineWaitMs);

@@ -17,6 +17,7 @@ import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agent
 import { clientOf } from "../../base/context/api.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { startAfterFences } from "./start-after-fences.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 60_000;
 
@@ -40,6 +41,7 @@ export const run: Run = (call, shell) => {
 
 async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof follow>, withinMs: number): ReturnType<Run> {
   const context = await resolveContext(call, shell);
+  await syncJournal(shell, context.cluster.name);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
   const reportProgress = (text: string): void => progress.say(text);
   let startedAgents: readonly string[] = [];

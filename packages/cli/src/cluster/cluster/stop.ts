@@ -8,10 +8,12 @@ import { printResult } from "../../base/terminal/result.ts";
 import { requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
 import { haltLocalWorkloads, stopLocalAgents } from "../provision/local-agents.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 /** `aether cluster stop`: each member ends gracefully and knows everything it knew when it is started again. */
 export const run: Run = async (call, shell) => {
   const { cluster } = await resolveContext(call, shell);
+  await syncJournal(shell, cluster.name);
   const { journal, folder } = await requireJournal(shell.home, cluster.name);
   const progress = follow(shell);
   const stopped = await withClusterLock(folder, "cluster stop", async () => {

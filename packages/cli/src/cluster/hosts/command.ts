@@ -29,7 +29,7 @@ export const run: Run = async (call, shell) => {
   const file = call.text("config") ?? (call.text("context") === undefined && existsSync(fileDefault) ? fileDefault : undefined);
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
   if (plan !== null) await decideIdentity(plan, call.arg("host"), shell);
-  const cluster = await HostsCluster.open(plan?.name ?? (await resolveContext(call, shell)).cluster.name, shell);
+  const cluster = await HostsCluster.openSynced(plan?.name ?? (await resolveContext(call, shell)).cluster.name, shell);
   const { instances } = cluster;
   const host = await onHosts(async () => instances.hostNamed(call.arg("host")));
   const node = cluster.nodes.find((one) => one.host?.name === host.name);
@@ -41,7 +41,7 @@ export const run: Run = async (call, shell) => {
   if (fetches && call.text("bundle") !== undefined)
     throw usage("the machine fetches its bundle from [cloud] bundle_url", "leave out --bundle");
   const spec = (await cluster.installer()).specOf(node);
-  const reserve = () => onHosts(() => instances.reserve(spec));
+  const reserve = () => onHosts(() => openHosts(instances.options.settings, cluster.folder, shell).reserve(spec));
   // A command that waits for this host holds the lock, and has written the record.
   const isRecorded = (await onHosts(() => instances.records())).some((one) => one.host === host.name);
   const { record } = await (isRecorded ? reserve() : withClusterLock(cluster.folder, "host command", reserve));

@@ -1,6 +1,6 @@
 /** The commands for clusters on one's own machines, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, confirmVolume, file, tableAndJson, text } from "../../base/terminal/flags.ts";
+import { allOutputs, confirmVolume, file, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
 const hostArgument = { name: "host", about: "its name in [[hosts]], or its address if it has none" };
 
@@ -32,6 +32,27 @@ export const hostCommands: readonly CommandSpec[] = [
     ],
     outputs: tableAndJson,
     load: () => import("./command.ts"),
+  },
+  {
+    path: ["cluster", "host", "set-address"],
+    summary: "Tell the cluster that a machine has another address",
+    about:
+      "Give the machine its new address first. Its node and workloads restart, and keep\n" +
+      "their data. It needs no quorum to begin. If several machines have moved, name\n" +
+      "them all. If interrupted, run it again.",
+    examples: [
+      { line: "aether cluster host set-address beta=192.0.2.22", about: "" },
+      { line: "aether cluster host set-address beta=192.0.2.22 --peer-address 10.0.0.22", about: "" },
+    ],
+    args: [{ name: "change", about: "HOST=ADDRESS: its name in [[hosts]], and where it is now", many: true }],
+    flags: [
+      text("peer-address", "ADDRESS", "where the other nodes reach it, if that differs"),
+      text("login", "USER@ADDRESS", "its ssh login, if that does not follow from the address"),
+      yes,
+      timeout("longest wait for the members (2m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./set-address.ts"),
   },
   {
     path: ["cluster", "host", "clean"],

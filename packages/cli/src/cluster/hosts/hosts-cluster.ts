@@ -1,6 +1,6 @@
 /**
  * A running cluster of provider hosts, for commands that add, move and remove nodes. A caller that changes it must hold the cluster's
- * lock. The journal is this computer's record of the cluster; an installation is the record of one node's files on one host.
+ * lock. Each change goes to the journal, and then to the log. An installation is the record of one node's files on one host.
  */
 import { value as reveal } from "effect/Redacted";
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
@@ -21,14 +21,20 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { unconfirmedData } from "./confirm-erasure.ts";
 import { Installer, pasteHint } from "./installer.ts";
-import { saveEndpoints } from "./inventory-change.ts";
+import { saveEndpoints } from "../journal/endpoints.ts";
 import { chooseHosts, parseHostEntry, hostOfNode } from "./placement.ts";
 import { refuseUnfit } from "./preflight.ts";
+import { syncJournal } from "../journal/sync.ts";
+import { publishHosts } from "../journal/publish.ts";
+import { writeDurably } from "@aether/system/internal/durable-file";
 
 type Role = "member" | "agent";
 type Selection = (record: Installation) => boolean;
 /** An abandoned installation is that of a former node, whose files are still on its host. */
 const isInUse: Selection = ({ abandoned }) => abandoned !== true;
+
+/** A member's file names the token only while that is for the present remote. */
+const readTokenScript = "cd /var/lib/aether && grep -q /backup-token node.json && cat backup-token";
 
 export class HostsCluster {
   readonly folder: ClusterFolder;
@@ -59,8 +65,14 @@ export class HostsCluster {
     throw new Failure(exit.rejected, `this command is for provider hosts, and ${name} has provider ${provider}`, hint);
   }
 
+  /** For a caller that does not hold the lock yet. */
+  static async openSynced(name: string, shell: Shell): Promise<HostsCluster> {
+    await syncJournal(shell, name);
+    return HostsCluster.open(name, shell);
+  }
+
   get instances(): HostInstances {
-    return openHosts(this.#journal.hosts, this.folder, this.#shell);
+    return openHosts(this.#journal.hosts, this.folder, this.#shell, () => publishHosts(this.#shell, this.folder));
   }
 
   get nodes(): readonly JournalNode[] {
@@ -151,7 +163,7 @@ export class HostsCluster {
     });
   }
 
-  /** Refuses if `cluster apply` on another computer has outdated the journal, from which new nodes get their routes and backup token. */
+  /** Refuses if the journal, from which new nodes get their routes, could not be renewed or was outdated since. */
   async refuseOutdated(api: Api): Promise<void> {
     const { configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
     const keys = compareConfigurations(configuration, this.#journal.configuration)
@@ -160,7 +172,7 @@ export class HostsCluster {
       // `aether network` and `cluster close-ports` change these without a file, and no node is installed with them.
       .filter((key) => !key.startsWith("network."));
     if (configurationIndex === 0 || keys.length === 0) return;
-    const hint = "run here, with the file that was applied last: aether cluster apply FILE";
+    const hint = "run this again";
     throw new Failure(exit.rejected, `this computer has an older configuration than the cluster: ${keys.join(", ")}`, hint);
   }
 
@@ -182,7 +194,7 @@ export class HostsCluster {
     const { hosts } = this.#journal;
     if (!hosts.inventory.includes(host)) {
       this.#journal = { ...this.#journal, hosts: { ...hosts, inventory: [...hosts.inventory, host] } };
-      this.#warn(`add this host to the cluster file:\n  [[hosts]]\n  address = "${host.name}"\n  login = "${host.login}"`);
+      this.#warn(`your cluster file lacks ${host.name}; afterwards, print the present one: aether cluster export`);
     }
     await this.#write(nodes);
   }
@@ -190,11 +202,28 @@ export class HostsCluster {
   /** Installs and enrolls a node that {@link place} has recorded. It then joins by itself. */
   async bringUp(node: JournalNode, withinMs: number): Promise<void> {
     const host = this.hostOf(node);
+    await this.#fetchBackupToken(node);
     const installer = await this.installer();
     this.#report(`installing ${node.name} on ${host.name}`);
     await installer.install(node);
     this.#report(host.login === null ? pasteHint(host) : `enrolling ${node.name}`);
     await installer.enrol(node, this.nodes, withinMs);
+  }
+
+  /** The token is in no log, and another computer may have changed it. So a new member gets the one that a present member has. */
+  async #fetchBackupToken(newNode: JournalNode): Promise<void> {
+    const { settings } = this.#journal;
+    const { backup } = settings;
+    if (backup?.remote == null) return;
+    for (const node of this.nodes.filter(({ name }) => name !== newNode.name)) {
+      const token = await this.instances.options.logins
+        .run(this.hostOf(node), "read the backups' token", readTokenScript)
+        .catch(asAnswer);
+      if (token instanceof CloudFailure || token.trim() === "") continue;
+      await writeDurably(this.folder.backupToken, token, 0o600);
+      this.#journal = { ...this.#journal, settings: { ...settings, backup: { ...backup, remoteToken: true } } };
+      return;
+    }
   }
 
   /** Starts or stops the node's daemon. Its host may be dead, so a failure is only a warning. */
@@ -265,6 +294,7 @@ export class HostsCluster {
     this.#journal = { ...this.#journal, identity: identity && { ...identity, nodes } };
     await writeJournal(this.folder.journal, this.#journal);
     await saveEndpoints(this.#shell.home, this.#journal);
+    await publishHosts(this.#shell, this.folder);
   }
 
   #warn(text: string): void {

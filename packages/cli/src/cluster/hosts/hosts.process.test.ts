@@ -183,14 +183,13 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       expect(await apply(mistyped, exit.rejected)).toContain("alpha does not reach gamma at 192.0.2.11:1:");
     });
 
-    it("installs nothing from a journal that has missed an apply", async () => {
+    it("renews a journal that has missed an apply", async () => {
       const { journal } = clusterFolder(operator.home, "nat");
       const before = readFileSync(journal);
       await apply(mistyped, exit.done, " --skip-route-check");
       writeFileSync(journal, before);
-      for (const line of ["node replace n3 --yes", "cluster scale --nodes 5"])
-        expect(await aether(line, exit.rejected)).toMatch(/older configuration.*hosts.alpha.routes/);
-      await apply(mistyped);
+      await aether("host list");
+      expect(operator.journal().hosts?.inventory[0]?.routes).toEqual({ "10.9.0.13:7400": "192.0.2.11:1" });
     });
 
     it("keeps a node that the quorum needs because another one answers but is cut off", async () => {

@@ -2,9 +2,11 @@
 import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/internal/hosts/installations";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { clientOf } from "../../base/context/api.ts";
-import { dialOf, readJournal, type Journal } from "../../base/home/journal.ts";
+import { readJournal, type Journal } from "../../base/home/journal.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { readContexts, saveContext } from "../../base/context/contexts.ts";
+import { saveEndpoints } from "../journal/endpoints.ts";
+import { readHostRecord } from "../journal/log-facts.ts";
+import { layoutOf, toRecord } from "../journal/layout.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
@@ -13,19 +15,24 @@ import { onHosts } from "../../base/provider/hosts-access.ts";
 export async function refuseDropped({ inventory }: HostsSettings, { api, context }: Connection, home: string): Promise<void> {
   const journal = await readJournal(clusterFolder(home, context.cluster.name).journal);
   const rows = (await clientOf(api).nodes.list()).nodes.filter(({ left }) => !left);
-  const agents = (await onHosts(() => readInstallations(clusterFolder(home, context.cluster.name).installations)))
+  const { installations } =
+    journal === null
+      ? await readHostRecord({ api, cluster: await clientOf(api).cluster.get() })
+      : toRecord(layoutOf(journal, await onHosts(() => readInstallations(clusterFolder(home, journal.name).installations))));
+  const agents = installations
     .filter((record) => isAgentInstallation(record) && record.abandoned !== true)
-    .map((record) => ({
-      name: nodeOf(record),
-      address: journal?.hosts?.inventory.find(({ name }) => name === record.host)?.peerAddress ?? null,
-    }));
+    .map((record) => ({ name: nodeOf(record), address: record.peerAddress }));
   const nodes = [...rows, ...(journal?.identity?.nodes ?? []), ...agents];
   const dropped = nodes.find(({ address }) => address !== null && !inventory.some(({ peerAddress }) => peerAddress === address));
   if (dropped === undefined) return;
-  const way = agents.includes(dropped)
+  const way = agents.some((agent) => agent === dropped)
     ? `remove the agent first: aether node shutdown ${dropped.name}`
     : `move the node first: aether node replace ${dropped.name}`;
-  const hint = `add its entry to [[hosts]], or ${way}`;
+  const hint = [
+    "if your file is old, print the present one: aether cluster export",
+    "if the host has a new address: aether cluster host set-address HOST=ADDRESS",
+    `to give the host up, ${way}`,
+  ].join("\n      ");
   throw new Failure(
     exit.rejected,
     `${dropped.name} runs at ${dropped.address}, and no host of the file has that peer address`,
@@ -57,12 +64,4 @@ export async function withInventory(home: string, journal: Journal, hosts: Hosts
   const next = { ...journal, hosts, identity: identity && { ...identity, nodes } };
   await saveEndpoints(home, next);
   return next;
-}
-
-/** Every context of the cluster on this computer gets the addresses of the journal's nodes. */
-export async function saveEndpoints(home: string, { identity }: Journal): Promise<void> {
-  for (const context of (await readContexts(home)).contexts) {
-    if (context.cluster.id === identity?.clusterId)
-      await saveContext(home, { ...context, endpoints: identity.nodes.map(dialOf) }, false);
-  }
 }

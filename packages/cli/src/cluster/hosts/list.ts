@@ -22,7 +22,7 @@ interface Row {
 }
 
 export const run: Run = async (call, shell) => {
-  const { instances } = await HostsCluster.open((await resolveContext(call, shell)).cluster.name, shell);
+  const { instances } = await HostsCluster.openSynced((await resolveContext(call, shell)).cluster.name, shell);
   const records = await onHosts(() => instances.records());
   const hosts = await sideBySide(instances.options.settings.inventory, async ({ name, address, login, zone }): Promise<Row> => {
     const record = records.find(({ host }) => host === name);

@@ -29,6 +29,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { askDuty, findNode, followNode } from "../../base/members/row.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { deleteLocalAgent } from "../provision/local-agents.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const followMs = 60_000;
 const endsWithin = seconds(15);
@@ -191,6 +192,7 @@ async function cleanUpLocalNode(
   report: (text: string) => void,
 ): Promise<void> {
   const { home } = shell;
+  await syncJournal(shell, cluster);
   const journal = await readJournal(clusterFolder(home, cluster).journal);
   // In a cloud the leader removes the machine of a node that has left.
   if (journal === null || journal.cloud !== undefined) return;

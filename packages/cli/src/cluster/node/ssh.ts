@@ -1,4 +1,4 @@
-/** `aether node ssh`: a shell or a command on a node's machine. It asks no member, so it works when the cluster does not. */
+/** `aether node ssh`: a shell or a command on a node's machine. It needs no member, so it works when the cluster does not. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { remedies } from "@aether/cloud/internal/hosts/failure";
@@ -16,6 +16,7 @@ import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 /** ssh's own failure. Every other exit code is the command's. */
 const sshFailed = 255;
@@ -44,10 +45,11 @@ async function findCluster(call: Invocation, shell: Shell): Promise<KnownCluster
   const file = call.text("config");
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
   const name = plan?.name ?? (await resolveContext(call, shell)).cluster.name;
+  await syncJournal(shell, name);
   const journal = await readJournal(clusterFolder(shell.home, name).journal);
   if (journal !== null) return journal;
   if (plan !== null && plan.cloud !== null) return { name, cloud: plan.cloud, configuration: plan.configuration, identity: null };
-  const hint = "for a cluster in a cloud, give its file: --config FILE; on your own machines, use ssh";
+  const hint = "for a cluster in a cloud, give its file: --config FILE; or first: aether cluster attach --login USER@ADDRESS";
   throw new Failure(exit.notFound, `${name} was not bootstrapped from this computer`, hint);
 }
 

@@ -18,6 +18,7 @@ import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/ho
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { attachHint } from "../../base/provider/local-cluster.ts";
 
 export interface FoundDisk {
   readonly cluster: string;
@@ -50,7 +51,7 @@ export async function findDisk(call: Invocation, shell: Shell, node: string): Pr
     throw new Failure(
       exit.notFound,
       `${name} was not bootstrapped from here: this computer has no data folder of its nodes`,
-      hint,
+      `${hint}\n      ${attachHint}`,
     );
   const folder = clusterFolder(shell.home, name, journal.settings.dataDir);
   return { ...diskFromJournal(folder, journal, node, hint), context, source: dataFolder(folder, node) };

@@ -23,7 +23,8 @@ import { type ExitCode, exit, Failure, usage } from "../../base/terminal/failure
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { retiredVolumesIn, withClusterLock } from "../../base/provider/local-cluster.ts";
+import { attachHint, retiredVolumesIn, withClusterLock } from "../../base/provider/local-cluster.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 60_000;
 
@@ -31,12 +32,15 @@ export const run: Run = async (call, shell) => {
   const node = call.text("from-member");
   if (call.text("data-dir") === undefined) {
     const context = await resolveContext(call, shell);
+    await syncJournal(shell, context.cluster.name);
     const folder = clusterFolder(shell.home, context.cluster.name);
     const journal = await readJournal(folder.journal);
     if (journal !== null && journal.provider !== "local") {
       await (await import("./on-machines.ts")).recoverOnMachines(call, shell, context, folder);
+      await syncJournal(shell, context.cluster.name);
       return exit.done;
     }
+    if (journal === null && node === undefined) throw usage(`this computer does not manage ${context.cluster.name}`, attachHint);
   }
   if (node === undefined) throw usage("--from-member is required", "for example: aether cluster recover --from-member n2");
   if (call.text("login") !== undefined) throw usage("--login is for a cluster on machines", "leave it out");

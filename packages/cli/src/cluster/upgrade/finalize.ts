@@ -8,6 +8,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { findLaggingAgents, renderLaggingAgents } from "../cluster/lagging-agents.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 export async function finalize(call: Invocation, shell: Shell, { api }: Connection, view: ClusterView): Promise<void> {
   const from = view.featureLevel ?? 1;
@@ -34,6 +35,7 @@ export async function finalize(call: Invocation, shell: Shell, { api }: Connecti
     call.switched("yes") || !shell.inIsTerminal,
   );
   const { level } = await clientOf(api).upgrades.finalize({ timeoutMs: 20_000 });
+  await syncJournal(shell, view.name);
   const lagging = await findLaggingAgents(api, { ...view, featureLevel: level });
   print(level, `${view.name} is at feature level ${level}\n${renderLaggingAgents(lagging ?? undefined)}`.trimEnd());
 }

@@ -48,6 +48,7 @@ import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
 import { overApi, type Route } from "./route.ts";
 import { awayIn, awaitMembers } from "./await-members.ts";
+import { syncJournal } from "../journal/sync.ts";
 
 /** The surroundings of one run of the command. */
 interface Upgrading {
@@ -97,6 +98,7 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const report = (text: string): void => progress.say(text);
   try {
+    if (!call.switched("dry-run")) await syncJournal(shell, connection.context.cluster.name);
     // An interrupted run may have stopped a member on this computer without starting it again. A dry run must not start that member.
     const onMissingMember = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
     // The wait lasts up to 10 s. It then fails without a leader, and otherwise goes on even if members are missing.

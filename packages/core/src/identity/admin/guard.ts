@@ -30,6 +30,7 @@ import { isMemberNode } from "./openings.ts";
 import { AuditSinkRemoved, AuditSinkSet } from "../../sites/audit-sink/events.ts";
 import type { Decision } from "../../kernel/command.ts";
 import type { Proposal } from "../../kernel/guard.ts";
+import { HostsRecorded } from "../../cluster/host-record/events.ts";
 
 /** Returns the words that complete "only an admin may …", or false when the event is harmless. `world` is the state before the event. */
 type Act<E> = (event: E, world: World) => string | false;
@@ -62,6 +63,7 @@ const acts = new Map([
   ...[AuditSinkSet, AuditSinkRemoved].map((event) => on<unknown>(event, () => "change the audit sinks")),
   // The rules of log sinks ask for an admin themselves. This is for restores.
   ...[LogSinkSet, LogSinkRemoved].map((event) => on<unknown>(event, () => "change the log sinks")),
+  on(HostsRecorded, () => "name a member's host"),
   on(InstanceAdopted, () => "name a member's machine"),
   on(AgentLabelled, ({ id, profile }, world) => {
     const isOpened = isOpenLabel(profile.labels) && !isOpenLabel(world.get(agents, id)?.row.profile.labels);

@@ -21,9 +21,13 @@ it.each([
   ["203.0.113.7", "203.0.113.7"],
   ["2001:db8::1", "[2001:db8::1]"],
 ])("hosts and people are given a member's public address %s", (address, host) => {
-  expect(answersAfter("i-2", address)).toEqual({ join: ["127.0.0.1:8401", `${host}:8401`], endpoints: [`${host}:7401`] });
+  expect(answersAfter("i-2", address)).toEqual({
+    peers: ["127.0.0.1:7401"],
+    join: ["127.0.0.1:8401", `${host}:8401`],
+    endpoints: [`${host}:7401`],
+  });
 });
 
 it("nobody is given the address of an earlier machine", () => {
-  expect(answersAfter("i-1", "203.0.113.6")).toEqual({ join: ["127.0.0.1:8401"], endpoints: [] });
+  expect(answersAfter("i-1", "203.0.113.6")).toEqual({ peers: ["127.0.0.1:7401"], join: ["127.0.0.1:8401"], endpoints: [] });
 });

@@ -19,6 +19,8 @@ import { NodeAnswer, showNode } from "./node.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { observedPublicHost } from "../../cluster/public-address/state.ts";
 import { withHost } from "../../kernel/address.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { operatorAddressIn } from "../../config/hosts-settings.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
@@ -77,10 +79,15 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     path: "/v1/public-endpoints",
     roles: readers,
     tenants: "own",
-    summary: "The members' public addresses, in a cloud",
-    description: "Empty unless the public address of every member is known. From 0.8.0 on.",
-    success: named("PublicEndpoints", Schema.Struct({ endpoints: Schema.Array(Schema.String) })),
-    read: (world) => ({ endpoints: listPublicEndpoints(world) }),
+    summary: "The members' addresses for clients",
+    description:
+      "In a cloud, `endpoints` is empty unless the public address of every member is known. " +
+      "`peers` are the addresses between the members. From 0.8.0 on.",
+    success: named(
+      "PublicEndpoints",
+      Schema.Struct({ endpoints: Schema.Array(Schema.String), peers: Schema.Array(Schema.String) }),
+    ),
+    read: (world) => ({ endpoints: listPublicEndpoints(world), peers: joinedMembers(world).map(({ address }) => address) }),
   }),
   drain: route({
     method: "POST",
@@ -141,6 +148,9 @@ function withMachine(world: World, node: NodeAnswer | undefined): NodeAnswer | u
 
 /** All or none, because a client forgets the addresses that the list lacks. */
 function listPublicEndpoints(world: World): readonly string[] {
+  const cluster = theCluster(world)?.row;
+  if (cluster?.provider === "hosts")
+    return joinedMembers(world).map(({ address }) => operatorAddressIn(cluster.configuration, address) ?? address);
   const endpoints: string[] = [];
   for (const { name, address } of joinedMembers(world)) {
     const publicHost = observedPublicHost(world, name);

@@ -14,6 +14,13 @@ import { findQemu } from "../../workloads/runtime/vm/qemu-program.ts";
 import { listSettledTasks } from "./settled-tasks.ts";
 
 const withoutMachines: Finding = { state: "absent", found: "the node runs no machines" };
+const onLoopback: Finding = {
+  state: "failed",
+  found: "workloads listen on loopback, where no other node reaches them",
+  remedy: "give the host an address of its network: aether cluster host set-address HOST=ADDRESS",
+};
+/** The agents of a local cluster have their folders in a person's home. */
+const isInstalledOnHost = (dataDir: string): boolean => dataDir === "/var/lib/aetherd-agent" || dataDir === "/var/lib/aether";
 const hasQemu = (): boolean => process.arch === "x64" && ownHost.has(findQemu().qemu);
 
 export function buildWorkloadChecks(dataDir: string, work: NodeWork) {
@@ -43,7 +50,7 @@ export function buildWorkloadChecks(dataDir: string, work: NodeWork) {
       const missing = findMissingPackages(["swtpm"]);
       return missing === undefined ? tryOut("tpm", "tpm", "a machine has run with swtpm") : { state: "absent", ...missing };
     },
-    network: () => checkNetwork(work),
+    network: () => checkNetwork(dataDir, work),
   };
 }
 
@@ -85,7 +92,7 @@ async function checkForwarding(dataDir: string, work: NodeWork): Promise<Finding
 }
 
 /** The router and the tunnels are made before any workload needs them, and probe their peers. The trial adds a task's interface. */
-async function checkNetwork({ network, runtimes }: NodeWork): Promise<Finding> {
+async function checkNetwork(dataDir: string, { network, runtimes }: NodeWork): Promise<Finding> {
   if (network.settings === undefined) {
     const missing = ownHost.isRoot ? findMissingPackages(networkPrograms.nftables) : undefined;
     if (missing !== undefined) return { state: "warning", ...missing, found: `no private ports: ${missing.found}` };
@@ -93,6 +100,7 @@ async function checkNetwork({ network, runtimes }: NodeWork): Promise<Finding> {
   }
   await network.hasRouter();
   const [report] = Object.values(network.states);
+  if (report?.state === "loopback" && isInstalledOnHost(dataDir)) return onLoopback;
   const finding = evaluateNetwork(report, network.settings.port);
   if (report?.state !== "ready" || finding.state === "failed") return finding;
   const outcome = await runtimes.trials.tryAgain("network");

@@ -1,0 +1,35 @@
+/** `aether cluster export`. */
+import { hostEntriesIn, operatorAddressIn, withStoredHost } from "@aether/core/internal/config/hosts-settings";
+import { renderClusterFile } from "@aether/core/internal/config/write-cluster-file";
+import { connect } from "../../base/context/connection.ts";
+import { staleNote } from "../../base/context/stale-reads.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { findAnsweringMember } from "../journal/log-facts.ts";
+import { syncJournal } from "../journal/sync.ts";
+import type { ClusterAnswer } from "../../base/context/api.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { readJournal } from "../../base/home/journal.ts";
+
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  await syncJournal(shell, connection.context.cluster.name);
+  const { cluster, isCurrent } = await findAnsweringMember(connection).finally(() => connection.close());
+  if (!isCurrent) shell.err(staleNote);
+  if (hostEntriesIn(cluster.configuration).some((entry) => (entry.power_command ?? entry.bundle) !== undefined))
+    shell.err("note: read each power_command and bundle before you apply this file: they are used on your computer\n");
+  const text = renderClusterFile({ ...cluster, configuration: await withUnlistedHosts(cluster, shell.home) });
+  printResult(call, shell, { name: cluster.name, index: cluster.index, text }, text.trimEnd());
+  return exit.done;
+};
+
+/** Until the cluster is at the level of host records, only the journal has the hosts that `--host` has named. */
+async function withUnlistedHosts({ name, clusterId, configuration }: ClusterAnswer, home: string): Promise<unknown> {
+  const journal = await readJournal(clusterFolder(home, name).journal);
+  if (journal?.hosts === undefined || journal.identity?.clusterId !== clusterId) return configuration;
+  const unlisted = journal.hosts.inventory.filter(
+    ({ peerAddress }) => operatorAddressIn(configuration, peerAddress) === undefined,
+  );
+  return unlisted.reduce((stored, host) => withStoredHost(stored, host.name, host), configuration);
+}
