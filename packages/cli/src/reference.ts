@@ -25,7 +25,8 @@ const intro = `# The command \`aether\`
 
 Made from the command table by \`AETHER_WRITE_DOCS=1 npm test -- --project unit packages/cli/src/reference.test.ts\`; do not edit.
 
-Data goes to stdout, messages and progress to stderr. A command that changes something waits until the change is complete.
+Data goes to stdout, messages and progress to stderr. A command that changes something waits until the change is complete,
+unless its help says otherwise. For example, [a deployment](deploy.md) in steps returns when its first step has traffic.
 Defaults are in parentheses. Commands and flags of earlier releases keep working: see the [old spellings](old-spellings.md).
 `;
 
