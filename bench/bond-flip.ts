@@ -6,15 +6,13 @@ import { machineLine } from "./machine.ts";
 import { markdown, whole } from "./markdown.ts";
 import { parseBench } from "./options.ts";
 
-const goalMs = 500;
-
 const parsed = parseBench(process.argv.slice(2), { program: "", results: "", scratch: "" });
 if (!parsed.ok) throw new Error(parsed.why);
 const obstacle = guestObstacle();
 if (obstacle !== null) throw new Error(`this computer cannot run the guests: ${obstacle}`);
 console.log(machineLine());
 const site = new EmulatedSite();
-const rows = [["to", "longest gap between answers, ms", `${goalMs} ms`]];
+const rows = [["to", "longest gap between answers, ms"]];
 process.once("SIGINT", () => void site.dispose().finally(() => process.exit(130)));
 try {
   await startForFlips(site);
@@ -24,7 +22,7 @@ try {
   for (const to of [...rounds, "802.3ad", "active-backup"] as const) {
     const gapMs = await measureGap(site, to);
     console.error(`flipped to ${to}: ${whole(gapMs)} ms`);
-    rows.push([to, whole(gapMs), gapMs < goalMs ? "reached" : "missed"]);
+    rows.push([to, whole(gapMs)]);
   }
 } finally {
   await site.dispose();

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- git [--quick]`, after `npm run build`: the time from the end of `git push` until the commit is applied in the log, on a
- * local cluster of three members. The leader fetches by HTTPS with a token, and checks an SSH signature. The goal is 2 s.
+ * local cluster of three members. The leader fetches by HTTPS with a token, and checks an SSH signature.
  */
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- instances [--agents N] [--each=N] [--replicas=N] [--build NAME=FILE]`: twenty instances for each simulated node, in
- * workloads of 1,000 replicas, until all are placed and reported; then the cluster idles. The goal is 60 s for 100,000, with the lists and
- * the verdict of `aether health` under a second afterwards.
+ * workloads of 1,000 replicas, until all are placed and reported; then the cluster idles. The lists and
+ * the verdict of `aether health` are timed afterwards.
  */
 import { join } from "node:path";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";

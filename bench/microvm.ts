@@ -26,7 +26,6 @@ interface Round {
   readonly helpersMb: number;
 }
 
-const goals = { startMs: 100, overheadMb: 5 };
 const memoryBytes = 192 * MiB;
 const roundMsMax = 300_000;
 const engines: Readonly<Record<string, Machine>> = {
@@ -79,23 +78,12 @@ function measureMemory(first: number): Pick<Round, "engineMb" | "helpersMb"> {
 const bytesOf = (mapping: string, field: string): number =>
   1024 * Number(new RegExp(`^${field}: +(\\d+)`, "m").exec(mapping)?.[1] ?? 0);
 
-async function measureEngine(runtimes: Runtimes, vm: Machine, count: number, hasGoal: boolean): Promise<string[]> {
+async function measureEngine(runtimes: Runtimes, vm: Machine, count: number): Promise<string[]> {
   const rounds: Round[] = [];
   // The first round fills the page cache, and tries KVM.
   for (let at = 0; at <= count; at++) rounds.push(await measureRound(runtimes, vm));
   const middle = (figure: keyof Round): number => median(rounds.slice(1).map((round) => round[figure]));
-  const verdict = (value: number, goal: number): string => {
-    if (!hasGoal) return "not judged";
-    return value <= goal ? "reached" : "missed";
-  };
-  return [
-    whole(middle("startMs")),
-    whole(middle("guestMs")),
-    verdict(middle("startMs"), goals.startMs),
-    fixed(middle("engineMb"), 1),
-    fixed(middle("helpersMb"), 1),
-    verdict(middle("engineMb") + middle("helpersMb"), goals.overheadMb),
-  ];
+  return [whole(middle("startMs")), whole(middle("guestMs")), fixed(middle("engineMb"), 1), fixed(middle("helpersMb"), 1)];
 }
 
 const parsed = parseBench(process.argv.slice(2), { program: "", results: "", scratch: "" });
@@ -103,19 +91,18 @@ if (!parsed.ok) throw new Error(parsed.why);
 const { rounds, quick } = parsed.request.options;
 const hasKvm = await runsGuest("kvm", 4_000);
 console.log(machineLine());
-if (!hasKvm) console.log("KVM runs no guest here, so the goals are not measured. With --quick, QEMU runs under emulation.");
+if (!hasKvm)
+  console.log("KVM runs no guest here, so real start times cannot be measured. With --quick, QEMU runs under emulation.");
 if (hasKvm || quick) {
   process.env["AETHER_VM_NETWORK"] = "isolated";
   buildImage();
   const node = taskOf();
   const runtimes = new Runtimes(dataDirOf(node));
-  const rows = [
-    ["engine", "start, ms", "of that in the guest", `${goals.startMs} ms`, "engine, MB", "helpers, MB", `${goals.overheadMb} MB`],
-  ];
+  const rows = [["engine", "start, ms", "of that in the guest", "engine, MB", "helpers, MB"]];
   try {
     for (const [name, vm] of Object.entries(engines)) {
       const lack = await runtimes.probe(vm.engine);
-      if (lack === null) rows.push([name, ...(await measureEngine(runtimes, vm, rounds, hasKvm))]);
+      if (lack === null) rows.push([name, ...(await measureEngine(runtimes, vm, rounds))]);
       else console.log(`${name} is not measured: ${lack}`);
     }
   } finally {

@@ -33,9 +33,9 @@ describe("the pages of results", () => {
     expect(partBlock("growth", undefined)).toContain("npm run bench -- growth");
   });
 
-  it("has a block for the targets and for every part that can be measured", () => {
+  it("has a block for the summary and for every part that can be measured", () => {
     const blocks = [...text.matchAll(/<!-- measured: ([a-z]+) -->/g)].map(([, name = ""]) => name);
-    expect(blocks.toSorted()).toEqual(["targets", ...partNames].toSorted());
+    expect(blocks.toSorted()).toEqual(["summary", ...partNames].toSorted());
     expect(parts.map(({ name }) => name).toSorted()).toEqual([...partNames].toSorted());
   });
 

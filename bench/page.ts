@@ -30,8 +30,7 @@ import {
   restartTable,
   snapshotTable,
 } from "./table.ts";
-import { targetsTable } from "./goals.ts";
-import { targetRows, type Measured } from "./targets.ts";
+import { summaryBlock, type Measured } from "./summary.ts";
 import { dashboardBlock } from "./dashboard/tables.ts";
 import { deployBlock } from "./deploy/tables.ts";
 import { scalingBlock } from "./scaling/tables.ts";
@@ -108,8 +107,6 @@ export function partBlock<P extends PartName>(part: P, saved: Saved<Results[P]> 
   return [origin(saved), blocks[part](saved.data)].join("\n\n");
 }
 
-export const targetsBlock = (measured: Measured): string => targetsTable(targetRows(measured));
-
 /** Replaces every named block of the page; throws when a block of the page has no text or an end is missing. */
 export function withBlocks(page: string, texts: Readonly<Record<string, string>>): string {
   return page.replaceAll(
@@ -134,7 +131,7 @@ export function writePages(folder: string): void {
     if (data !== undefined) for (const file of writeCurves(folder, part, data)) console.error(`wrote ${relative(".", file)}`);
   }
   const texts = {
-    targets: targetsBlock(measured),
+    summary: summaryBlock(measured),
     ...Object.fromEntries(partNames.map((part) => [part, partBlock(part, measured[part] as never)])),
   };
   for (const page of pages) {

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- plans`, after `npm run build`: the wall time of `aether diff` for 1,000 objects in 901 files, from the start of the
- * command to its end, on a local cluster of one member with its agent. The goal is 2 s. Medians of five rounds.
+ * command to its end, on a local cluster of one member with its agent. Medians of five rounds.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

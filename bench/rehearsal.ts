@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- rehearsal`: how long it takes to rehearse the loss of each of 50 nodes, and the longest turn in which a member would do
- * nothing else. The goal is 2 s. The world is in memory and the nodes bid at once, so a real request takes one round of bids more.
+ * nothing else. The world is in memory and the nodes bid at once, so a real request takes one round of bids more.
  */
 import { GiB } from "../packages/core/src/workloads/spec/testing/specs.ts";
 import { Rack } from "../packages/node/src/fencing/fence/testing/rack.ts";

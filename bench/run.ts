@@ -7,7 +7,8 @@ import { join, relative } from "node:path";
 import "./tools.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
-import { partBlock, readMeasured, targetsBlock, writePages } from "./page.ts";
+import { partBlock, readMeasured, writePages } from "./page.ts";
+import { summaryBlock } from "./summary.ts";
 import { parts, type Part } from "./parts.ts";
 import { loadResult, saveResult } from "./results.ts";
 import { report, Stage, type Scene } from "./stage.ts";
@@ -82,7 +83,7 @@ async function measure({ parts: asked, options }: Request, args: readonly string
     await stage.dispose();
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.off(signal, interrupted);
   }
-  if (asked.length === 0) console.log(`\n## Targets\n\n${targetsBlock(readMeasured(options.out))}`);
+  if (asked.length === 0) console.log(`\n## Summary\n\n${summaryBlock(readMeasured(options.out))}`);
   if (failed.length > 0) console.error(`error: not measured: ${failed.join(", ")}\nhint: each can be run again by itself`);
   const guards = wanted.some(({ name }) => name === "guards") ? loadResult(options.out, "guards") : undefined;
   return guards?.data.guards.every(({ holds }) => holds) === false || failed.length > 0 ? 1 : 0;

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- upload`, after `npm run build`: `aether artifact upload` of 1 GiB until three local members hold it, beside three
- * copies that are synced and checked with `sha256sum`, one after the other. The goal is 1.5 times that. They take turns.
+ * copies that are synced and checked with `sha256sum`, one after the other. They take turns.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

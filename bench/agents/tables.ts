@@ -2,13 +2,13 @@
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { highest, lowest, median } from "../statistics.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
-import { targetsTable } from "../goals.ts";
-import { agentGoals } from "./goals.ts";
+import { headlinesTable } from "../headline.ts";
+import { agentHeadlines } from "./headlines.ts";
 import type { AgentsData, CommitRound, Latency } from "./figures.ts";
 
 export const agentsBlock = (data: AgentsData): string =>
   [
-    targetsTable(agentGoals(data)),
+    headlinesTable(agentHeadlines(data)),
     ...[joins, idle, sessions, views, commits, move, storm, detection, inProcess].map((block) => block(data)),
   ].join("\n\n");
 

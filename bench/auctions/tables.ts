@@ -1,28 +1,25 @@
-/** The figures of auctions as markdown, and the goals judged from them. Pure. */
+/** The figures of auctions as markdown. Pure. */
 import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
-import { atLeast, atMost, targetsTable, type TargetRow } from "../goals.ts";
+import { headline, headlinesTable, type Headline } from "../headline.ts";
 import { highest, median, sum } from "../statistics.ts";
 import { fixed, markdown, range, whole } from "../markdown.ts";
 import type { AuctionsData, Burst } from "./figures.ts";
 
 export const auctionsBlock = (data: AuctionsData): string =>
-  [targetsTable(auctionGoals(data)), ...[bursts, alone, bidders, facts].map((block) => block(data))].join("\n\n");
+  [headlinesTable(auctionHeadlines(data)), ...[bursts, alone, bidders, facts].map((block) => block(data))].join("\n\n");
 
 const allBidders = 5_000;
-const wantedRates = { workloads: 2_000, replicas: 5_000 };
 
-export function auctionGoals({ steps, bidders: all, overbooked, placedTwice, elections }: AuctionsData): readonly TargetRow[] {
+export function auctionHeadlines({ steps, bidders: all, overbooked, placedTwice, elections }: AuctionsData): readonly Headline[] {
   const inTime = all.find(({ asked }) => asked >= allBidders)?.rounds.map((round) => round.inTime) ?? [];
   return [
     ...steps.flatMap((step) =>
-      step.bursts.map((each) =>
-        atLeast(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, each.perSecond, wantedRates[each.what]),
-      ),
+      step.bursts.map((each) => headline(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, each.perSecond)),
     ),
-    atLeast(`bids of ${whole(allBidders)} inside ${windowMs} ms, median`, median(inTime), allBidders),
-    atMost("overbooked nodes", overbooked, 0, ""),
-    atMost("instances placed twice", placedTwice, 0, ""),
-    atMost("elections", elections, 0, ""),
+    headline(`bids of ${whole(allBidders)} inside ${windowMs} ms, median`, median(inTime)),
+    headline("overbooked nodes", overbooked),
+    headline("instances placed twice", placedTwice),
+    headline("elections", elections),
   ];
 }
 

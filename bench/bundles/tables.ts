@@ -1,5 +1,5 @@
-/** The figures of role bundles as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of role bundles as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown } from "../markdown.ts";
 import { highest, median, sum } from "../statistics.ts";
 import type { PullFigures } from "./pulls.ts";
@@ -28,16 +28,11 @@ export interface BundlesData {
 export function bundlesBlock({ archive: { dataMiB, ours, byHand }, pulls }: BundlesData): string {
   const total = (rounds: typeof ours): number => median(rounds.map((round) => sum(phases.map((phase) => round[phase].seconds))));
   const peakMiB = (phase: keyof Phases<Cost>): number => highest(ours.map((round) => round[phase].peakMiB));
-  const goals = [
-    atMost(
-      `building, verifying and staging ${dataMiB} MiB, beside tar, zstd and sha256sum`,
-      total(ours) / total(byHand),
-      1.3,
-      "×",
-    ),
-    atMost("the memory for that", highest(phases.map(peakMiB)), 200, " MiB"),
-    atMost("elections while agents pull a role bundle", pulls?.elections ?? NaN, 0, ""),
-    atMost("leases that lapse meanwhile", pulls?.leasesLapsed ?? NaN, 0, ""),
+  const headlines = [
+    headline(`building, verifying and staging ${dataMiB} MiB, beside tar, zstd and sha256sum`, total(ours) / total(byHand), "×"),
+    headline("the memory for that", highest(phases.map(peakMiB)), " MiB"),
+    headline("elections while agents pull a role bundle", pulls?.elections ?? NaN),
+    headline("leases that lapse meanwhile", pulls?.leasesLapsed ?? NaN),
   ];
   const rows = phases.map((phase) => [
     phase,
@@ -47,7 +42,7 @@ export function bundlesBlock({ archive: { dataMiB, ours, byHand }, pulls }: Bund
     fixed(peakMiB(phase), 0),
   ]);
   const titles = [`median of ${ours.length}`, "Aether, s", "by hand, s", "Aether, CPU s", "by hand, CPU s", "Aether, most MiB"];
-  return [targetsTable(goals), markdown([titles, ...rows]), ...(pulls ? [formatPulls(pulls)] : [])].join("\n\n");
+  return [headlinesTable(headlines), markdown([titles, ...rows]), ...(pulls ? [formatPulls(pulls)] : [])].join("\n\n");
 }
 
 function formatPulls({ agents, bytes, blobs, ms, cpuMs, agentsCpuMs, failures, refusals, commitMs }: PullFigures): string {

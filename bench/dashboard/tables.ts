@@ -21,7 +21,7 @@ export interface DashboardData {
 export const dashboardBlock = ({ firstViewMs, applicationsMs, nodes, changesPerSecond, frames, files }: DashboardData): string =>
   [
     `First view, median (range) of ${firstViewMs.length}: ${range(firstViewMs)} ms, ` +
-      `with the applications ${range(applicationsMs)} ms. The goal is under 500 ms.`,
+      `with the applications ${range(applicationsMs)} ms.`,
     markdown([
       [`ms between frames: ${whole(nodes)} nodes, ${whole(changesPerSecond)} changes a second`, "median", "p99", "longest"],
       ...frames.map(({ view, medianMs, p99Ms, longestMs }) => [view, fixed(medianMs, 1), fixed(p99Ms, 1), fixed(longestMs, 1)]),

@@ -1,5 +1,5 @@
-/** The figures of deployments as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable, type TargetRow } from "../goals.ts";
+/** The figures of deployments as markdown. Pure. */
+import { headline, headlinesTable, type Headline } from "../headline.ts";
 import { highest, median, quantile } from "../statistics.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
 
@@ -40,22 +40,20 @@ export interface DeployData {
 }
 
 export const splitPercent = 5;
-const ratioMin = 0.9;
 
 export function deployBlock({ releases, shares, comparisons }: DeployData): string {
   const { switchMs, confirmedMs, releaseMs, requests, lost } = releases;
-  const goals = [
-    atMost("blue-green switch, median", quantile(switchMs, 0.5), 5, " ms"),
-    atMost("blue-green switch, p99", quantile(switchMs, 0.99), 20, " ms"),
-    atMost(`lost of ${whole(requests)} requests in ${switchMs.length} releases`, lost, 0, ""),
-    atMost(
+  const headlines = [
+    headline("blue-green switch, median", quantile(switchMs, 0.5), " ms"),
+    headline("blue-green switch, p99", quantile(switchMs, 0.99), " ms"),
+    headline(`lost of ${whole(requests)} requests in ${switchMs.length} releases`, lost),
+    headline(
       "time of the last 20 releases against the first 20",
       median(releaseMs.slice(-20)) / median(releaseMs.slice(0, 20)),
-      1.1,
-      " ×",
+      "×",
     ),
-    ...shares.map(shareGoal),
-    ...comparisons.map(rateGoal),
+    ...shares.map(shareHeadline),
+    ...comparisons.map(rateHeadline),
   ];
   const times = Object.entries({ "the last entrance answers from the new release": switchMs, "all have confirmed": confirmedMs });
   const spread = times.map(([what, ms]) => [what, ...[median(ms), quantile(ms, 0.99), highest(ms)].map((one) => fixed(one, 1))]);
@@ -68,30 +66,21 @@ export function deployBlock({ releases, shares, comparisons }: DeployData): stri
     ]),
   );
   return [
-    targetsTable(goals),
+    headlinesTable(headlines),
     markdown([["from the switch's entry until", "median ms", "p99 ms", "worst ms"], ...spread]),
     markdown([["instance", "through", "requests a second", "proxy's CPU a request, µs"], ...rates]),
   ].join("\n\n");
 }
 
-/** Each request is a new visitor, so the share is a matter of chance: three standard deviations are allowed. */
-function shareGoal({ proxy, requests, candidate }: Share): TargetRow {
+/** Each request is a new visitor, so the share is a matter of chance: the margin is three standard deviations. */
+function shareHeadline({ proxy, requests, candidate }: Share): Headline {
   const percent = (100 * candidate) / requests;
   const margin = 3 * Math.sqrt((splitPercent * (100 - splitPercent)) / requests);
-  return {
-    what: `share of ${whole(requests)} requests, ${proxy}`,
-    wanted: `${splitPercent} ± ${fixed(margin, 2)} %`,
-    reached: `${fixed(percent, 2)} %`,
-    verdict: Math.abs(percent - splitPercent) <= margin ? "reached" : "missed",
-  };
+  const expected = `${splitPercent} ± ${fixed(margin, 2)} %`;
+  return headline(`share of ${whole(requests)} requests, ${proxy}, where chance gives ${expected}`, percent, " %");
 }
 
-function rateGoal({ upstream, entrance, alone }: Comparison): TargetRow {
+function rateHeadline({ upstream, entrance, alone }: Comparison): Headline {
   const ratio = median(entrance.map(({ perSecond }, round) => perSecond / (alone[round]?.perSecond ?? Number.NaN)));
-  return {
-    what: `requests a second against HAProxy alone, to ${upstream}`,
-    wanted: `≥ ${ratioMin} ×`,
-    reached: `${fixed(ratio, 2)} ×`,
-    verdict: ratio >= ratioMin ? "reached" : "missed",
-  };
+  return headline(`requests a second against HAProxy alone, to ${upstream}`, ratio, "×");
 }

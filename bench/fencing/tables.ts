@@ -1,10 +1,10 @@
-/** The figures of fencing as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of fencing as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { median, quantile } from "../statistics.ts";
 import { fixed, markdown } from "../markdown.ts";
 import type { Death, FencingData } from "./figures.ts";
 
-const levels = { provider: { name: "power-off", goalS: 30 }, lease: { name: "lease", goalS: 75 } };
+const levelNames = { provider: "power-off", lease: "lease" };
 const phases = ["suspectedMs", "offMs", "provenMs", "placedMs", "reportedMs"] as const;
 
 const servingS = (deaths: readonly Death[], q: number): number =>
@@ -19,8 +19,8 @@ function phaseOf(deaths: readonly Death[], phase: (typeof phases)[number]): stri
 }
 
 export function fencingBlock({ deaths }: FencingData): string {
-  const cases = [...Map.groupBy(deaths, ({ level, servingMs }) => `${servingMs.length} by ${levels[level].name}`)];
-  const goals = cases.map(([name, own]) => atMost(`${name}, p99`, servingS(own, 0.99), levels[own[0]!.level].goalS, " s"));
+  const cases = [...Map.groupBy(deaths, ({ level, servingMs }) => `${servingMs.length} by ${levelNames[level]}`)];
+  const headlines = cases.map(([name, own]) => headline(`${name}, p99`, servingS(own, 0.99), " s"));
   const rows = cases.map(([name, own]) => [
     name,
     own.length,
@@ -41,7 +41,7 @@ export function fencingBlock({ deaths }: FencingData): string {
     "all reported",
   ];
   return [
-    targetsTable(goals),
+    headlinesTable(headlines),
     "Seconds after the death. The last five columns are medians over deaths.",
     markdown([head, ...rows]),
   ].join("\n\n");

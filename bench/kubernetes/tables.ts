@@ -14,14 +14,14 @@ export interface OperatorData {
 
 export const operatorBlock = (data: OperatorData): string =>
   markdown([
-    ["what", "wanted", "reached"],
-    [`from an object to its workload, p95 of ${data.applyMs.length}`, "< 1,000 ms", `${whole(quantile(data.applyMs, 0.95))} ms`],
-    ["from a change in Aether to the status, p95", "< 1,000 ms", `${whole(quantile(data.statusMs, 0.95))} ms`],
+    ["what", "measured"],
+    [`from an object to its workload, p95 of ${data.applyMs.length}`, `${whole(quantile(data.applyMs, 0.95))} ms`],
+    ["from a change in Aether to the status, p95", `${whole(quantile(data.statusMs, 0.95))} ms`],
     [
       `${whole(data.objects)} new objects, until each has its workload and status`,
-      "1,000 in 30 s",
+
       `${fixed(data.burstMs / 1_000, 1)} s`,
     ],
-    ["the operator's peak resident memory", "< 150 MiB", `${whole(data.peakMiB)} MiB`],
-    [`writes to Kubernetes and Aether in ${data.idleSeconds} idle seconds, but for the Lease`, "0", data.idleWrites],
+    ["the operator's peak resident memory", `${whole(data.peakMiB)} MiB`],
+    [`writes to Kubernetes and Aether in ${data.idleSeconds} idle seconds, but for the Lease`, data.idleWrites],
   ]);

@@ -1,5 +1,5 @@
-/** The figures of backups of whole machines as markdown, and the goal judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of backups of whole machines as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown } from "../markdown.ts";
 import { median } from "../statistics.ts";
 
@@ -19,7 +19,7 @@ export interface MachineBackupsData {
 
 export function machineBackupsBlock({ changedMiB, small, large }: MachineBackupsData): string {
   const name = `backup of ${changedMiB} MiB of changes on ${large.diskGiB} GiB, beside ${small.diskGiB} GiB`;
-  const goal = atMost(name, median(large.laterMs) / median(small.laterMs), 1.5, "×");
+  const ratio = headline(name, median(large.laterMs) / median(small.laterMs), "×");
   const rows = [small, large].map(({ diskGiB, firstMs, laterMs, readBytes }) => [
     `${diskGiB} GiB`,
     fixed(firstMs / 1_000, 1),
@@ -27,7 +27,8 @@ export function machineBackupsBlock({ changedMiB, small, large }: MachineBackups
     fixed(median(laterMs) / 1_000, 2),
     fixed(median(readBytes) / 2 ** 20, 0),
   ]);
-  return [targetsTable([goal]), markdown([["disk", "first backup, s", "rounds", "later backup, s", "read, MiB"], ...rows])].join(
-    "\n\n",
-  );
+  return [
+    headlinesTable([ratio]),
+    markdown([["disk", "first backup, s", "rounds", "later backup, s", "read, MiB"], ...rows]),
+  ].join("\n\n");
 }

@@ -1,5 +1,5 @@
-/** The figures of live migrations as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of live migrations as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown } from "../markdown.ts";
 import { highest, median } from "../statistics.ts";
 
@@ -22,11 +22,11 @@ export interface MigrationData {
 export function migrationBlock({ qemu, memoryMiB, diskMiB, ours, byHand, agentMiB }: MigrationData): string {
   const total = (moves: readonly Move[]): number => median(moves.map(({ totalMs }) => totalMs));
   const pauses = (moves: readonly Move[]): readonly number[] => moves.map(({ pauseMs }) => pauseMs);
-  const goals = [
-    atMost(`${memoryMiB} MiB of memory and ${diskMiB} MiB of disk, beside QMP by hand`, total(ours) / total(byHand), 1.2, "×"),
-    atMost("median pause", median(pauses(ours)), 150, " ms"),
-    atMost("worst pause", highest(pauses(ours)), 500, " ms"),
-    atMost("an agent's memory, beside that with an empty disk", agentMiB.full / agentMiB.empty, 1.1, "×"),
+  const headlines = [
+    headline(`${memoryMiB} MiB of memory and ${diskMiB} MiB of disk, beside QMP by hand`, total(ours) / total(byHand), "×"),
+    headline("median pause", median(pauses(ours)), " ms"),
+    headline("worst pause", highest(pauses(ours)), " ms"),
+    headline("an agent's memory, beside that with an empty disk", agentMiB.full / agentMiB.empty, "×"),
   ];
   const row = (name: string, moves: readonly Move[]) => [
     name,
@@ -37,7 +37,7 @@ export function migrationBlock({ qemu, memoryMiB, diskMiB, ours, byHand, agentMi
   ];
   const head = ["", "rounds", "total, s", "median pause, ms", "worst pause, ms"];
   return [
-    targetsTable(goals),
+    headlinesTable(headlines),
     markdown([head, row("`aether workload migrate`", ours), row(`QEMU ${qemu} by hand`, byHand)]),
     `An agent took at most ${fixed(agentMiB.empty, 0)} MiB with an empty disk, and ${fixed(agentMiB.full, 0)} MiB with the written one.`,
   ].join("\n\n");

@@ -1,5 +1,5 @@
-/** The figures of volumes' migrations as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of volumes' migrations as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown } from "../markdown.ts";
 import { median } from "../statistics.ts";
 
@@ -20,18 +20,13 @@ export interface VolumeMigrationData {
 
 export function volumeMigrationBlock({ dataMiB, ours, rsyncMs, agentMiB }: VolumeMigrationData): string {
   const ms = (stage: keyof VolumeCopy): number => median(ours.map((each) => each[stage]));
-  const goals = [
-    atMost(
-      `the time to copy ${dataMiB} MiB, beside rsync over ssh (0.8 of its speed)`,
-      ms("copyMs") / median(rsyncMs),
-      1.25,
-      "×",
-    ),
-    atMost("an agent's memory, beside that with an eighth of the data", agentMiB.full / agentMiB.small, 1.1, "×"),
+  const headlines = [
+    headline(`the time to copy ${dataMiB} MiB, beside rsync over ssh`, ms("copyMs") / median(rsyncMs), "×"),
+    headline("an agent's memory, beside that with an eighth of the data", agentMiB.full / agentMiB.small, "×"),
   ];
   const row = (name: string, tookMs: number) => [name, fixed(tookMs / 1_000, 2), fixed((1_000 * dataMiB) / tookMs, 0)];
   return [
-    targetsTable(goals),
+    headlinesTable(headlines),
     markdown([
       [`median of ${ours.length}`, "s", "MiB/s"],
       row("rsync over ssh, and sync", median(rsyncMs)),

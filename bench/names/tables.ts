@@ -1,5 +1,5 @@
-/** The figures of names as markdown, and the goals judged from them. Pure. */
-import { atLeast, atMost, targetsTable } from "../goals.ts";
+/** The figures of names as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { median } from "../statistics.ts";
 import { fixed, markdown } from "../markdown.ts";
 import type { AddressesData, Load, NamesData } from "./figures.ts";
@@ -7,16 +7,11 @@ import type { AddressesData, Load, NamesData } from "./figures.ts";
 const typical = (loads: readonly Load[], figure: keyof Load): number => median(loads.map((load) => load[figure]));
 
 export function namesBlock({ services, pace, sides, deaths }: NamesData): string {
-  const goals = [
-    atMost(`p99 at ${pace} queries a second`, typical(sides[0]?.paced ?? [], "p99Ms"), 2, " ms"),
-    atMost(
-      "the same against dnsmasq",
-      typical(sides[0]?.paced ?? [], "p99Ms") / typical(sides[1]?.paced ?? [], "p99Ms"),
-      1,
-      " ×",
-    ),
+  const headlines = [
+    headline(`p99 at ${pace} queries a second`, typical(sides[0]?.paced ?? [], "p99Ms"), " ms"),
+    headline("the same against dnsmasq", typical(sides[0]?.paced ?? [], "p99Ms") / typical(sides[1]?.paced ?? [], "p99Ms"), "×"),
     ...Object.entries(deaths).map(([what, ms]) =>
-      atMost(`new answer after the ${what}'s death, worst`, Math.max(...ms) / 1_000, 5, " s"),
+      headline(`new answer after the ${what}'s death, worst`, Math.max(...ms) / 1_000, " s"),
     ),
   ];
   const loads = sides.map(({ name, flat, paced }) => [
@@ -27,7 +22,7 @@ export function namesBlock({ services, pace, sides, deaths }: NamesData): string
   ]);
   const times = Object.entries(deaths).map(([what, ms]) => [what, ms.length, fixed(median(ms), 0), fixed(Math.max(...ms), 0)]);
   return [
-    targetsTable(goals),
+    headlinesTable(headlines),
     `A records of ${services} services, asked by dnsperf. Medians of the rounds.`,
     markdown([["resolver", "answers a second, flat out", "p99 ms there", "paced p50 ms", "paced p99 ms", "lost"], ...loads]),
     markdown([["SIGKILL of", "samples", "median ms", "worst ms"], ...times]),
@@ -40,7 +35,7 @@ export function addressesBlock(data: AddressesData): string {
     return { load, direct: median(direct), kernel: ratio(kernel), relay: ratio(relay) };
   });
   return [
-    targetsTable(rows.map(({ load, kernel }) => atLeast(`the kernel's path, % of direct: ${load}`, 100 * kernel, 90))),
+    headlinesTable(rows.map(({ load, kernel }) => headline(`the kernel's path, % of direct: ${load}`, 100 * kernel))),
     markdown([
       ["load", "direct, requests a second", "kernel, of direct", "relay, of direct"],
       ...rows.map(({ load, direct, kernel, relay }) => [load, fixed(direct, 0), fixed(kernel, 2), fixed(relay, 2)]),

@@ -1,18 +1,18 @@
-/** The figures of the private network as markdown, and the goals judged from them. Pure. */
-import { atLeast, atMost, targetsTable, type TargetRow } from "../goals.ts";
+/** The figures of the private network as markdown. Pure. */
+import { headline, headlinesTable, type Headline } from "../headline.ts";
 import { fixed, markdown, range, whole } from "../markdown.ts";
 import { median } from "../statistics.ts";
 import { paths, runtimes, type NetworkData, type Path, type Rates, type Start, type StartTimes } from "./figures.ts";
 
 const comparisons = [
-  { what: "across nodes, % of WireGuard by hand", path: "tunnel", base: "wireguard", least: 90 },
-  { what: "on one node, % of a plain veth", path: "router", base: "veth", least: 80 },
-  { what: "an HTTP service's lasting address, % of a direct connection", path: "lasting", base: "router", least: 70 },
+  { what: "across nodes, % of WireGuard by hand", path: "tunnel", base: "wireguard" },
+  { what: "on one node, % of a plain veth", path: "router", base: "veth" },
+  { what: "an HTTP service's lasting address, % of a direct connection", path: "lasting", base: "router" },
 ] as const;
 const loadNames = { small: "requests a second", large: "throughput" } as const;
 const counts = [
-  { count: "one", name: "one start", mostMs: 100 },
-  { count: "hundred", name: "a hundred starts", mostMs: 1_500 },
+  { count: "one", name: "one start" },
+  { count: "hundred", name: "a hundred starts" },
 ] as const;
 
 /** Each round is compared with itself, since the machine's speed drifts. */
@@ -26,24 +26,19 @@ function listStarts({ starts }: NetworkData) {
   return runtimes.flatMap((runtime) => {
     const measured = starts[runtime];
     const none = { off: [], enforcing: [] };
-    return counts.map(({ count, name, mostMs }) => ({
+    return counts.map(({ count, name }) => ({
       what: `${name}: ${runtime}`,
-      mostMs,
       times: typeof measured === "string" ? none : measured[count],
     }));
   });
 }
 
-function listGoals(data: NetworkData): readonly TargetRow[] {
-  const ofRates = comparisons.flatMap(({ what, path, base, least }) =>
-    (["small", "large"] as const).map((load) =>
-      atLeast(`${what}: ${loadNames[load]}`, percentOf(data.loads[load], path, base), least),
-    ),
+function listHeadlines(data: NetworkData): readonly Headline[] {
+  const ofRates = comparisons.flatMap(({ what, path, base }) =>
+    (["small", "large"] as const).map((load) => headline(`${what}: ${loadNames[load]}`, percentOf(data.loads[load], path, base))),
   );
   // An interface in the router can be ready sooner than one on the engine's bridge. The network then adds nothing.
-  const ofStarts = listStarts(data).map(({ what, times, mostMs }) =>
-    atMost(`ms added to ${what}`, Math.max(0, addedBy(times, "ms")), mostMs, ""),
-  );
+  const ofStarts = listStarts(data).map(({ what, times }) => headline(`ms added to ${what}`, Math.max(0, addedBy(times, "ms"))));
   return [...ofRates, ...ofStarts];
 }
 
@@ -59,7 +54,7 @@ export function networkBlock(data: NetworkData): string {
       fixed(addedBy(times, "cpuMs"), 0),
     ]);
   return [
-    targetsTable(listGoals(data)),
+    headlinesTable(listHeadlines(data)),
     `The tunnels used ${data.engine === "kernel" ? "the kernel's WireGuard" : data.engine}. Medians, with the lowest and highest round:`,
     markdown([["path", "requests a second", "MiB a second"], ...rates]),
     markdown([["starts", "rounds", "network off, ms", "enforcing, ms", "added CPU, ms"], ...starts]),

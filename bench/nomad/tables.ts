@@ -42,19 +42,19 @@ export interface WholeFigures {
   readonly stack: IdleFigures;
 }
 
-type Row = readonly [what: string, of: (side: SideFigures) => number, format: (value: number) => string, goal?: number];
+type Row = readonly [what: string, of: (side: SideFigures) => number, format: (value: number) => string];
 
 const seconds = (ms: number): string => `${fixed(ms / 1_000, ms < 1_000 ? 3 : 1)} s`;
 const mebibytes = (value: number): string => `${whole(value)} MiB`;
 const percent = (value: number): string => `${fixed(value, 1)} %`;
 
 const rows: readonly Row[] = [
-  ["command until the process runs", ({ runMs }) => median(runMs), seconds, 1],
-  ["list the workloads", ({ listMs }) => median(listMs), seconds, 1.5],
-  ["idle memory, PSS of three nodes", ({ idleMiB }) => idleMiB, mebibytes, 2],
-  ["idle CPU, share of a core", ({ idlePercent }) => idlePercent, percent, 1],
-  ["100 replicas running", ({ replicasMs }) => replicasMs, seconds, 0.1],
-  ["memory with 105 processes, without their own", ({ loadedMiB }) => loadedMiB, mebibytes, 0.07],
+  ["command until the process runs", ({ runMs }) => median(runMs), seconds],
+  ["list the workloads", ({ listMs }) => median(listMs), seconds],
+  ["idle memory, PSS of three nodes", ({ idleMiB }) => idleMiB, mebibytes],
+  ["idle CPU, share of a core", ({ idlePercent }) => idlePercent, percent],
+  ["100 replicas running", ({ replicasMs }) => replicasMs, seconds],
+  ["memory with 105 processes, without their own", ({ loadedMiB }) => loadedMiB, mebibytes],
   ["rolling update of 5 replicas", ({ updateMs }) => updateMs, seconds],
   ["a node's death, until its replicas run elsewhere", ({ deathMs }) => deathMs, seconds],
   ["100 separate workloads running", ({ hundredMs }) => hundredMs, seconds],
@@ -67,17 +67,15 @@ const wholeRow = ({ programs, aether, stack }: WholeFigures): readonly string[] 
   `idle memory and CPU with entrances, beside Nomad with ${programs.join(", ")}`,
   ...[aether, stack].map(({ idleMiB, idlePercent }) => `${mebibytes(idleMiB)}, ${percent(idlePercent)}`),
   `${fixed(aether.idleMiB / stack.idleMiB, 2)}×, ${fixed(aether.idlePercent / stack.idlePercent, 2)}×`,
-  "",
 ];
 
 export const nomadBlock = ({ aether, nomad, nodeVersion, nomadVersion, whole: wholeFigures }: NomadData): string =>
   markdown([
-    ["", `Aether, by Node ${nodeVersion}`, `Nomad ${nomadVersion}`, "ratio", "goal"],
-    ...rows.map(([what, of, format, goal]) => {
+    ["", `Aether, by Node ${nodeVersion}`, `Nomad ${nomadVersion}`, "ratio"],
+    ...rows.map(([what, of, format]) => {
       const ratio = of(aether) / of(nomad);
-      const verdict = goal === undefined ? "" : `≤ ${goal}×: ${ratio <= goal ? "reached" : "**missed**"}`;
-      return [what, format(of(aether)), format(of(nomad)), `${fixed(ratio, ratio < 0.2 ? 3 : 2)}×`, verdict];
+      return [what, format(of(aether)), format(of(nomad)), `${fixed(ratio, ratio < 0.2 ? 3 : 2)}×`];
     }),
-    ["1,000 more of them", formatThousand(aether), formatThousand(nomad), "", ""],
+    ["1,000 more of them", formatThousand(aether), formatThousand(nomad), ""],
     ...(wholeFigures === undefined ? [] : [wholeRow(wholeFigures)]),
   ]);

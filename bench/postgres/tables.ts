@@ -1,5 +1,5 @@
 /** The figures of PostgreSQL's failovers as markdown. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, whole } from "../markdown.ts";
 
 export interface PostgresData {
@@ -21,11 +21,11 @@ export function longestPauseMs(timesMs: readonly number[], sinceMs: number): num
 export function postgresBlock({ moveMs, deathMs, followMs, acknowledged, missing }: PostgresData): string {
   const seconds = (all: readonly number[]): string => all.map((ms) => fixed(ms / 1_000, 1)).join(", ");
   return [
-    targetsTable([
-      atMost("no writes after the death of the primary's node, worst", Math.max(...deathMs) / 1_000, 15, " s"),
-      atMost("no writes in a planned move, worst", Math.max(...moveMs) / 1_000, 3, " s"),
-      atMost("the role's address follows its check, worst", Math.max(...followMs) / 1_000, 2, " s"),
-      atMost(`lost of ${whole(acknowledged)} acknowledged writes`, missing, 0, ""),
+    headlinesTable([
+      headline("no writes after the death of the primary's node, worst", Math.max(...deathMs) / 1_000, " s"),
+      headline("no writes in a planned move, worst", Math.max(...moveMs) / 1_000, " s"),
+      headline("the role's address follows its check, worst", Math.max(...followMs) / 1_000, " s"),
+      headline(`lost of ${whole(acknowledged)} acknowledged writes`, missing),
     ]),
     `Each death, in seconds: ${seconds(deathMs)}. Each move: ${seconds(moveMs)}.`,
   ].join("\n\n");

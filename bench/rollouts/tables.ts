@@ -1,5 +1,5 @@
 /** The figures of the part `rollouts` as markdown. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
 import { highest, sum } from "../statistics.ts";
 
@@ -52,18 +52,17 @@ export function rolloutsBlock({ steps }: RolloutsData): string {
         whole(step.bytesMax / 1_024),
       ]),
     ]),
-    targetsTable([
+    headlinesTable([
       ...steps
         .filter(({ machines }) => machines === 5_000)
         .map(({ budget, waves }) =>
-          atMost(
+          headline(
             `added to a wave, with ${budget} of 5,000 machines down`,
             highest(waves.map(({ addedMs }) => addedMs / 1_000)),
-            1,
             " s",
           ),
         ),
-      atMost("CPU for a machine, with 5,000 against 500", growth, 1.25, "×"),
+      headline("CPU for a machine, with 5,000 against 500", growth, "×"),
     ]),
   ].join("\n\n");
 }

@@ -1,5 +1,5 @@
 /** The figures of the part `sites` as markdown. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown, range, whole } from "../markdown.ts";
 import { highest, sum } from "../statistics.ts";
 
@@ -35,15 +35,14 @@ export function sitesBlock({ points, burst, lostWithLeader }: SitesData): string
   const last = loaded.at(-1);
   const most = whole(last?.sites ?? 0);
   return [
-    targetsTable([
-      atMost(
+    headlinesTable([
+      headline(
         `a change is listed, with ${most} sites: the slowest, plus 1 s`,
         (highest(last?.changeMs ?? []) + noticeMs) / 1_000,
-        5,
         " s",
       ),
-      atMost(`CPU for a site, with ${most} against ${whole(first?.sites ?? 0)}`, costOf(last) / costOf(first), 1.25, "×"),
-      atMost("sites that are not listed as reporting after the leader's death", lostWithLeader, 0, ""),
+      headline(`CPU for a site, with ${most} against ${whole(first?.sites ?? 0)}`, costOf(last) / costOf(first), "×"),
+      headline("sites that are not listed as reporting after the leader's death", lostWithLeader),
     ]),
     markdown([
       ["sites", "% of a core, each member", "% for 1,000 sites", "resident MiB", "log entries", "list, ms", "change to list, ms"],

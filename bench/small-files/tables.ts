@@ -1,5 +1,5 @@
-/** The figures of many small files, in archives and in volumes, as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of many small files, in archives and in volumes, as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
 import type { VolumeCopy } from "../migration/volume-tables.ts";
 import { median } from "../statistics.ts";
@@ -26,15 +26,14 @@ export interface VolumeOfFiles {
 
 export type ManyFilesData = Readonly<Record<"usual" | "tenfold", VolumeOfFiles>>;
 
-const ratioMax = 1.5;
 const steps = { ship: "shipped and unpacked", pack: "packing alone", unpack: "unpacking alone, synced" };
 
 const medianOf = (pairs: readonly Pair[], side: keyof Pair): number => median(pairs.map((pair) => pair[side]));
 const ratioOf = (pairs: readonly Pair[]): number => medianOf(pairs, "oursMs") / medianOf(pairs, "tarMs");
 
 export function archivesBlock({ single, usual, tenfold }: ArchivesData): string {
-  const goals = [usual, tenfold].map(({ files, ship }) =>
-    atMost(`${whole(files)} files shipped and unpacked, beside tar through ssh`, ratioOf(ship), ratioMax, "×"),
+  const headlines = [usual, tenfold].map(({ files, ship }) =>
+    headline(`${whole(files)} files shipped and unpacked, beside tar through ssh`, ratioOf(ship), "×"),
   );
   const row = (folder: FolderOfFiles, step: keyof typeof steps): string[] => [
     steps[step],
@@ -46,24 +45,23 @@ export function archivesBlock({ single, usual, tenfold }: ArchivesData): string 
   ];
   const rows = [usual, tenfold].flatMap((folder) => [row(folder, "ship"), row(folder, "pack"), row(folder, "unpack")]);
   const titles = ["median", "files", "rounds", "Aether, ms", "tar, ms", "ratio"];
-  return [targetsTable(goals), markdown([titles, row(single, "ship"), ...rows])].join("\n\n");
+  return [headlinesTable(headlines), markdown([titles, row(single, "ship"), ...rows])].join("\n\n");
 }
 
 const stageMs = ({ ours }: VolumeOfFiles, stage: keyof VolumeCopy): number => median(ours.map((each) => each[stage]));
 
 export function manyFilesBlock({ usual, tenfold }: ManyFilesData): string {
   const sizes = [usual, tenfold];
-  const goals = [
+  const headlines = [
     ...sizes.map((size) =>
-      atMost(
+      headline(
         `the whole command for ${whole(size.files)} files, beside rsync over ssh`,
         stageMs(size, "totalMs") / median(size.rsyncMs),
-        ratioMax,
         "×",
       ),
     ),
-    atMost("its time for ten times the files", stageMs(tenfold, "totalMs") / stageMs(usual, "totalMs"), 10, "×"),
-    atMost("a node's memory for ten times the files", tenfold.nodeMiB / usual.nodeMiB, 10, "×"),
+    headline("its time for ten times the files", stageMs(tenfold, "totalMs") / stageMs(usual, "totalMs"), "×"),
+    headline("a node's memory for ten times the files", tenfold.nodeMiB / usual.nodeMiB, "×"),
   ];
   const row = (name: string, tookMs: (size: VolumeOfFiles) => number): string[] => [
     name,
@@ -77,5 +75,5 @@ export function manyFilesBlock({ usual, tenfold }: ManyFilesData): string {
     row("the whole command, with the full verification", (size) => stageMs(size, "totalMs")),
     ["an agent with its rsync and workers, at most", ...sizes.map(({ nodeMiB }) => `${whole(nodeMiB)} MiB`)],
   ]);
-  return [targetsTable(goals), table].join("\n\n");
+  return [headlinesTable(headlines), table].join("\n\n");
 }

@@ -1,5 +1,5 @@
-/** The figures of backups of volumes as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+/** The figures of backups of volumes as markdown. Pure. */
+import { headline, headlinesTable } from "../headline.ts";
 import { median } from "../statistics.ts";
 import { fixed, markdown } from "../markdown.ts";
 
@@ -17,9 +17,9 @@ export function volumesBlock(data: VolumesData): string {
     const byHand = median(data[step].byHand);
     return { name: `${step} of ${data.bytes / 2 ** 20} MiB`, ours, byHand, rounds: data[step].ours.length };
   });
-  const goals = steps.map(({ name, ours, byHand }) => atMost(`${name}, beside restic by hand`, ours / byHand, 1.1, "×"));
+  const headlines = steps.map(({ name, ours, byHand }) => headline(`${name}, beside restic by hand`, ours / byHand, "×"));
   const rows = steps.map(({ name, ours, byHand, rounds }) => [name, rounds, fixed(ours / 1_000, 2), fixed(byHand / 1_000, 2)]);
-  return [targetsTable(goals), markdown([["", "rounds", "`aether volume`, s", `${data.restic} by hand, s`], ...rows])].join(
+  return [headlinesTable(headlines), markdown([["", "rounds", "`aether volume`, s", `${data.restic} by hand, s`], ...rows])].join(
     "\n\n",
   );
 }

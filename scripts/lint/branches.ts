@@ -1,6 +1,6 @@
 /**
  * `node scripts/lint/branches.ts` prints the product's files that decide much and explain little: those with many branches, ranked by branches
- * for each line of comment. Rewrite them first (docs/evidence/readability.md).
+ * for each line of comment. Rewrite them first (CONTRIBUTING.md, "Code that is read once").
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

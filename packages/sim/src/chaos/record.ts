@@ -94,6 +94,6 @@ export async function writeRecord(reports: readonly RoundReport[], command: stri
     recordFile,
     `${JSON.stringify({ command, made: new Date().toISOString(), commit, machine, totals, rounds }, null, 2)}\n`,
   );
-  const seeds = `Seeds ${reports[0]?.seed} to ${reports.at(-1)?.seed}, commit ${commit}, ${machine}.`;
-  await writeBlock("chaos", command, `${seeds}\n\n${renderTable(totals)}`);
+  const origin = `At commit ${commit}, ${machine}.`;
+  await writeBlock("chaos", command, `${origin}\n\n${renderTable(totals)}`);
 }

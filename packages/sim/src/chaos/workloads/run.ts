@@ -45,7 +45,7 @@ export async function runWorkloadChaos(o: WorkloadOptions, command: string, comm
   if (isInterrupted) return 130;
   const passed = reports.filter(({ findings }) => findings.length === 0).length;
   const summary = `${passed} of ${reports.length} rounds were sound`;
-  const origin = `Seeds ${o.seed} to ${next - 1}, commit ${commit}, ${machineLine()}.`;
+  const origin = `At commit ${commit}, ${machineLine()}.`;
   if (o.page)
     await writeBlock("workload-chaos", command, `${origin}\n\n${table(["", "times"], buildRows(reports))}\n\n${summary}.`);
   print(summary);

@@ -2,8 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { GrowthPoint, PartName, PointsData, Results, Saved, SideResult } from "./results.ts";
 import { markdown } from "./markdown.ts";
 import { costTable, rateTable } from "./table.ts";
-import { type TargetRow } from "./goals.ts";
-import { growthRatios, targetRows, type Measured } from "./targets.ts";
+import { growthRatios, summaryBlock, type Measured } from "./summary.ts";
 
 function side(name: string, perSecond: number, p50: number, p99: number): SideResult {
   const costs = { cpuSeconds: [0.1, 0.3, 0.2], writtenBytes: [256_000, 512_000, 256_000], syncs: [10, 20, 10] };
@@ -26,11 +25,13 @@ function measured<P extends PartName>(part: P, data: Results[P]): Measured {
   };
   return { [part]: saved };
 }
-const row = (m: Measured, what: string): TargetRow => {
-  const found = targetRows(m).find((each) => each.what.includes(what));
-  if (found === undefined) throw new Error(`no target about ${what}`);
-  return found;
-};
+function figureOf(m: Measured, what: string): string | undefined {
+  const lines = summaryBlock(m).split("\n");
+  return lines
+    .find((line) => line.includes(what))
+    ?.split("|")[2]
+    ?.trim();
+}
 const point = (entries: number, rows: number, rate: number, p99: number): GrowthPoint => ({
   entries,
   rows,
@@ -39,33 +40,29 @@ const point = (entries: number, rows: number, rate: number, p99: number): Growth
   cpuMs: [1],
 });
 
-describe("verdicts on the targets", () => {
-  it("says that nothing is reached before anything is measured", () => {
-    expect(new Set(targetRows({}).map(({ verdict }) => verdict))).toEqual(new Set(["not measured"]));
+describe("the summary", () => {
+  it("has no figure before anything is measured", () => {
+    expect(summaryBlock({})).not.toMatch(/[\d×?] \|$/m);
   });
 
-  it("asks for three times the rate under load, four times at 1,000, and for no more p99", () => {
+  it("divides rates and latencies by those of etcd", () => {
     const m = measured("commits", points(side("aether", 3_000, 2, 9), side("etcd", 1_000, 4, 10)));
-    expect(row(m, "committed writes")).toMatchObject({ reached: "3.00× / 3.00×", verdict: "reached" });
-    expect(row(m, "the same at 1,000")).toMatchObject({ reached: "3.00×", verdict: "missed" });
-    expect(row(m, "p99 of writes")).toMatchObject({ reached: "0.90× / 0.90× / 0.90×", verdict: "reached" });
+    expect(figureOf(m, "committed writes")).toBe("3.00× / 3.00× / 3.00×");
+    expect(figureOf(m, "p99 of writes")).toBe("0.90× / 0.90× / 0.90×");
     const slower = measured("commits", points(side("aether", 2_990, 5, 11), side("etcd", 1_000, 4, 10)));
-    expect(row(slower, "committed writes").verdict).toBe("missed");
-    expect(row(slower, "p99 of writes").verdict).toBe("missed");
-    expect(row(slower, "writes/s").verdict).toBe("missed");
-    expect(row(slower, "one writer at a time: p50")).toMatchObject({ reached: "1.25×", verdict: "missed" });
+    expect(figureOf(slower, "one writer at a time: p50")).toBe("1.25×");
   });
 
-  it("gives no verdict without the other side, whatever our own figures are", () => {
+  it("gives no ratio without the other side, whatever our own figures are", () => {
     const m = measured("commits", points(side("aether", 9_999, 1, 1)));
-    expect(row(m, "committed writes")).toMatchObject({ reached: "", verdict: "not measured" });
+    expect(figureOf(m, "committed writes")).toBe("not measured");
   });
 
-  it("judges reads by one request a message on both sides, and shows the packed ones beside it", () => {
+  it("compares reads by one request a message on both sides, and shows the packed ones beside it", () => {
     const sides = [side("aether", 9_000, 1, 1), side("aether, one a message", 900, 1, 1), side("etcd", 1_000, 1, 1)];
     const m = measured("reads", points(...sides));
-    expect(row(m, "one request a message")).toMatchObject({ reached: "0.90×", verdict: "missed" });
-    expect(row(m, "batched by the client")).toMatchObject({ reached: "9.00×", verdict: "reached" });
+    expect(figureOf(m, "one request a message")).toBe("0.90×");
+    expect(figureOf(m, "batched by the client")).toBe("9.00×");
   });
 
   it("compares medians of kills, restarts and memory", () => {
@@ -77,7 +74,7 @@ describe("verdicts on the targets", () => {
         { name: "etcd", ms: [1_300, 1_250, 1_240] },
       ],
     });
-    expect(row(failover, "SIGKILL")).toMatchObject({ reached: "0.96×", verdict: "reached" });
+    expect(figureOf(failover, "SIGKILL")).toBe("0.96×");
     const memory = measured("memory", {
       events: 1_000_000,
       rows: 100_000,
@@ -87,7 +84,7 @@ describe("verdicts on the targets", () => {
         { name: "etcd", afterLoad: [900], settled: [150, 150, 150] },
       ],
     });
-    expect(row(memory, "resident memory")).toMatchObject({ reached: "1.67×", verdict: "missed" });
+    expect(figureOf(memory, "resident memory")).toBe("1.67×");
   });
 
   it("compares growth only between points that differ in one thing", () => {
@@ -105,15 +102,8 @@ describe("verdicts on the targets", () => {
       { rate: 1, p99: 1.2 },
     ]);
     const m = measured("growth", { inFlight: 256, points: grown });
-    expect(row(m, "more entries").verdict).toBe("reached");
-    expect(row(m, "more rows").verdict).toBe("missed");
-  });
-
-  it("misses when one guard is lost", () => {
-    const guard = { name: "a", rule: "b", measured: "c", holds: true };
-    expect(row(measured("guards", { guards: [guard, guard] }), "guards")).toMatchObject({ verdict: "reached" });
-    const lost = measured("guards", { guards: [guard, { ...guard, holds: false }] });
-    expect(row(lost, "guards")).toMatchObject({ reached: "1 of 2", verdict: "missed" });
+    expect(figureOf(m, "writes/s with more entries")).toBe("0.99× / 0.90×");
+    expect(figureOf(m, "p99 with more rows")).toBe("1.00× / 1.20×");
   });
 });
 

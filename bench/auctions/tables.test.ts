@@ -4,7 +4,7 @@ import { emptyView } from "@aether/node/internal/agent/link/view";
 import { expect, it } from "vitest";
 import { Bidder } from "./bidder.ts";
 import type { AuctionsData } from "./figures.ts";
-import { auctionGoals, loggedBytesEach } from "./tables.ts";
+import { auctionHeadlines, loggedBytesEach } from "./tables.ts";
 
 const holding = (memoryBytes: number) => assignmentOf({ resources: { cpuMillis: 100, memoryBytes, diskBytes: 0 } });
 
@@ -25,10 +25,10 @@ it("a placement's bytes are those of its auction and its receipt, and of its dec
 });
 
 it.each([
-  [5_000, 5_000, "reached"],
-  [5_000, 4_999, "missed"],
+  [5_000, 5_000, "5,000"],
+  [5_000, 4_999, "4,999"],
   [4_000, 4_000, "not measured"],
-])("with %i asked and %i bids in time, the goal of 5,000 bids is %s", (asked, inTime, verdict) => {
+])("with %i asked and %i bids in time, the figure for 5,000 bids is %s", (asked, inTime, measured) => {
   const data = { steps: [], bidders: [{ asked, rounds: [{ ms: 200, inTime }] }] } as unknown as AuctionsData;
-  expect(auctionGoals({ ...data, overbooked: 0, placedTwice: 0, elections: 0 })[0]?.verdict).toBe(verdict);
+  expect(auctionHeadlines({ ...data, overbooked: 0, placedTwice: 0, elections: 0 })[0]?.measured).toBe(measured);
 });

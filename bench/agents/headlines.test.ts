@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { AgentsData } from "./figures.ts";
-import { agentGoals } from "./goals.ts";
+import { agentHeadlines } from "./headlines.ts";
 import { inProcessStep } from "./measure.ts";
 import { agentsBlock } from "./tables.ts";
 
@@ -44,16 +44,17 @@ const good: AgentsData = {
 
 it.each<[string, Partial<AgentsData>]>([
   ["handshakes", { member: { ...costs, handshakesPerSecond: 450 } }],
-  ["CPU per agent at 5,000 against 1,000", { idle: good.idle.with(2, idle(5_000, 8)) }],
+  ["CPU per agent at 5,000 against 1,000", { idle: good.idle.with(2, { ...idle(5_000, 6), quietCpu: 0 }) }],
   ["commit rate", { commits: { ...good.commits, with: [{ ...round, perSecond: 940 }] } }],
   ["commit p99", { commits: { ...good.commits, with: [{ ...round, p99: 10.6 }] } }],
   ["elections", { storm: { ...good.storm, elections: 2 } }],
-])("a worse figure misses its own goal and no other: %s", (what, worse) => {
-  const open = agentGoals({ ...good, ...worse }).filter(({ verdict }) => verdict !== "reached");
-  expect(open).toMatchObject([{ what: expect.stringContaining(what), verdict: "missed" }]);
+])("a worse figure changes its own headline and no other: %s", (what, worse) => {
+  const before = agentHeadlines(good);
+  const changed = agentHeadlines({ ...good, ...worse }).filter(({ measured }, row) => measured !== before[row]?.measured);
+  expect(changed).toMatchObject([{ what: expect.stringContaining(what) }]);
 });
 
-it("a cost that noise has made negative reaches no goal", () => {
+it("a cost that noise has made negative counts as not measured", () => {
   expect(agentsBlock({ ...good, member: { ...costs, sessionKiB: -3 } })).toMatch(/memory of a session.*not measured/);
 });
 
