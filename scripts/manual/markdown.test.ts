@@ -24,3 +24,8 @@ it("names anchors as GitHub does", () => {
   const page = ["# A tenant's `own_people`", "## From 0.1.0", "## [[ports]]", "```sh", "# no heading", "```", "### Ports"];
   expect([...readAnchors(page.join("\n"))]).toEqual(["a-tenants-own_people", "from-010", "ports", "ports-1"]);
 });
+
+it("finds the anchors of a table's rows, and none in an example", () => {
+  const page = ['| <a id="auction"></a><a id="bid"></a>auction, bid |', "```html", '<a id="example"></a>', "```"];
+  expect([...readAnchors(page.join("\n"))]).toEqual(["auction", "bid"]);
+});

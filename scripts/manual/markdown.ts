@@ -34,7 +34,7 @@ export function readLinks(file: string, page: string): readonly Link[] {
   });
 }
 
-/** One for each heading. A repeated heading gets -1, -2 and so on. */
+/** One for each heading, and for each `<a id="…">`. A repeated heading gets -1, -2 and so on. */
 export function readAnchors(page: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const [, heading = ""] of removeBlocks(page).matchAll(/^#{1,6} +(.*?) *$/gm)) {
@@ -47,5 +47,6 @@ export function readAnchors(page: string): ReadonlySet<string> {
     for (let count = 1; anchors.has(anchor); count++) anchor = `${name}-${count}`;
     anchors.add(anchor);
   }
+  for (const [, id = ""] of removeBlocks(page).matchAll(/<a id="([^"]+)">/g)) anchors.add(id);
   return anchors;
 }
