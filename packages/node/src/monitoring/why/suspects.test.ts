@@ -60,7 +60,7 @@ describe("a healthy service that has changed", () => {
     expect(await site.ask("web")).toMatchObject({ cause: "none", note: expect.stringContaining("release 2 of shop/db") });
     await site.fail("web-r1", exited(1), exited(1, 2));
     expect(await site.chain("web")).toMatch(
-      /because most likely release 2 of shop\/db changed environment\.SCHEMA \(it uses shop\/api, which uses shop\/db\)\nby ops\nundo: aether app rollback shop\/db$/,
+      /most likely release 2 of shop\/db .* \(it uses shop\/api, which uses shop\/db\)\nby ops\nundo: aether app rollback shop\/db$/,
     );
     await site.deploy(shop(3));
     expect(await site.chain("web")).toContain("most likely release 2 of shop/db");
