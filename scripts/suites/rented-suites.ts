@@ -50,6 +50,14 @@ export const rentedSuites: readonly Suite[] = [
     covers: ["packages/cli/src/cluster/bootstrap", "packages/cli/src/cluster/backup", "packages/core/src/cluster/backup-format"],
   },
   {
+    name: "way-home",
+    about: "only the printed first remedies are followed from bad states",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/way-home-hosts.process.test.ts"],
+    covers: ["packages/core/src/cluster/member", "packages/core/src/monitoring/health", "packages/cli/src/cluster/dead-node"],
+  },
+  {
     name: "walk-hosts",
     about: "the operator's walk on hosts with podman and Docker",
     when: "by-hand",

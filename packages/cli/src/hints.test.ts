@@ -25,6 +25,8 @@ interface Text {
 const texts: readonly Text[] = files.flatMap((file) => {
   const source = readFileSync(join(packages, file), "utf8")
     .replaceAll(/^ *(?:\/\/|\/?\*).*$/gm, "")
+    // A prefix that the code looks for is not printed.
+    .replaceAll(/\.startsWith\("[^"\\]*"\)/g, "")
     .replaceAll(/\$\{(?:[^{}]|\{[^{}]*\})*\}/g, "3");
   return [...source.matchAll(/"((?:[^"\\\n]|\\.)*)"|`((?:[^`\\]|\\.)*)`/g)].map(([, double, back]) => ({
     file,

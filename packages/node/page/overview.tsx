@@ -4,13 +4,14 @@ import type { Operation } from "@aether/core/internal/monitoring/overview/shapes
 import { href } from "./data/navigation.ts";
 import { isPast, shown, state } from "./data/state.ts";
 import { isOffered } from "./data/views.ts";
-import { Bar, Card, Command, Empty, Mark, Status, ThingLink, Time } from "./parts/basics.tsx";
+import { Bar, Card, Empty, Mark, Status, ThingLink, Time } from "./parts/basics.tsx";
 import { Events } from "./parts/events.tsx";
 import { FleetMap } from "./parts/fleet-map.tsx";
 import { Running } from "./parts/running.tsx";
-import { FindingLine, isDown, thingOf } from "./parts/verdict.tsx";
+import { FindingLines, isDown, thingOf } from "./parts/verdict.tsx";
 import { shapes, toneOf, type Tone } from "./text/tones.ts";
 import { counted, openingCase } from "./text/words.ts";
+import { RemedyLine } from "./parts/remedies/line.tsx";
 
 const titles = { healthy: "All is well", warning: "Needs attention", critical: "Critical", down: "No quorum" };
 
@@ -41,11 +42,7 @@ export function Overview() {
           tools={isOffered("alerts") && <a href={href({ view: "alerts" })}>All alerts</a>}
         >
           <ul class="lines findings">
-            {reasons.map((reason) => (
-              <FindingLine key={`${reason.rule}:${thingOf(reason)}`} of={reason}>
-                {reason.acknowledged && <span class="quiet">acknowledged</span>}
-              </FindingLine>
-            ))}
+            <FindingLines of={reasons} />
             {waiting.slice(0, 5).map((operation) => (
               <OperationLine key={operation.kind + operation.thing} of={operation} withCommand />
             ))}
@@ -138,11 +135,7 @@ function OperationLine({ of, withCommand = false }: { readonly of: Operation; re
         <p>
           <ThingLink thing={thing}>{openingCase(text, thing.split("/")[1])}</ThingLink>
         </p>
-        {withCommand && command !== null && !isPast() && (
-          <p class="next">
-            <Command text={command} />
-          </p>
-        )}
+        {withCommand && command !== null && !isPast() && <RemedyLine of={{ when: "", command }} />}
       </div>
       {progress !== null && (
         <span class="status quiet progress">

@@ -6,6 +6,7 @@ import type { FunctionComponent } from "preact";
 import type { Hit } from "../text/search.ts";
 import { viewLines } from "../text/views.ts";
 import { may, state, update } from "./state.ts";
+import type { OfferedRemedy } from "../text/remedies.ts";
 
 type HitSource = () => readonly Hit[] | Promise<readonly Hit[]>;
 
@@ -33,6 +34,7 @@ export interface Slots {
   "workload.tools": { readonly workload: WorkloadShown };
   "workload.cards": Slots["workload.tools"];
   "instance.tools": { readonly workload: WorkloadShown; readonly instance: WorkloadShown["instances"][number] };
+  "remedy.tools": OfferedRemedy;
   "nodes.tools": object;
   "node.tools": { readonly node: NodeAnswer };
   "node.cards": Slots["node.tools"];

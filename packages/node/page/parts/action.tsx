@@ -20,7 +20,7 @@ export interface Running {
 
 type ByAnswers<T> = T | ((answers: Answers) => T);
 
-interface ActionProps {
+export interface ActionProps {
   readonly label: string;
   /** Written with aether`…` of text/command.ts. Empty where no command does the same. */
   readonly command: ByAnswers<string>;

@@ -10,7 +10,7 @@ export interface ServiceList {
 }
 
 /** The nouns whose changes show in a service. */
-export const serviceNouns = ["app-service", "deployment", "workload", "placement", "routing", "entrance", "agent"];
+export const serviceNouns = ["app-service", "deployment", "workload", "placement", "routing", "entrance", "agent", "alert"];
 
 /** A TCP address, or one with a wildcard, leads nowhere. */
 export const Address = ({ of }: { readonly of: string }) =>

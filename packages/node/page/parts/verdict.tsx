@@ -1,6 +1,5 @@
 /** What is wrong, each with the button or the command that helps. */
-import type { Statement } from "@aether/core/internal/monitoring/alert/events";
-import type { AlertList } from "@aether/core/internal/monitoring/alert/shapes";
+import type { AlertList, AlertShown } from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Reason } from "@aether/core/internal/monitoring/health/shapes";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
@@ -8,9 +7,11 @@ import { isPast, shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import { aether } from "../text/command.ts";
 import { toneOf } from "../text/tones.ts";
-import { openingCase, sentenceCase, shellWord } from "../text/words.ts";
-import { Action, Field } from "./action.tsx";
-import { Command, Mark, ThingLink, Time, type Children } from "./basics.tsx";
+import { openingCase } from "../text/words.ts";
+import { Mark, ThingLink, Time, type Children } from "./basics.tsx";
+import { groupByOrigin } from "@aether/core/internal/monitoring/finding/order";
+import type { OfferedRemedy } from "../text/remedies.ts";
+import { RemedyAction, RemedyLine } from "./remedies/line.tsx";
 
 export const thingOf = ({ thing }: Pick<Reason, "thing">): string | null => thing && `${thing.noun}/${thing.id}`;
 
@@ -18,53 +19,88 @@ export const thingOf = ({ thing }: Pick<Reason, "thing">): string | null => thin
 export const isDown = ({ name, heard }: Overview["members"][number], { nodes }: Overview): boolean =>
   heard === null ? nodes.some((node) => node[0] === name && ["suspected", "lost", "fenced"].includes(node[4])) : !heard;
 
-type Finding = Statement & Pick<Reason, "thing" | "since" | "count">;
+type Finding = Pick<
+  Reason,
+  "severity" | "summary" | "next" | "action" | "needsPerson" | "thing" | "since" | "onset" | "count" | "remedies"
+>;
 
-/** A finding's button does what its next step does, except that it switches on one member where the step starts them all. */
-function commandOfFinding({ next, action, thing }: Finding, reason = ""): string {
-  if (action?.path.endsWith("/power") && thing !== null) return aether`node power ${thing.id} on`;
-  return reason === "" ? next.command : next.command.replace("--reason TEXT", () => `--reason=${shellWord(reason)}`);
-}
-
-export function FindingLine({ of, children }: { readonly of: Finding } & Children) {
-  const { severity, next, action, since } = of;
-  const summary = openingCase(of.summary, of.thing?.id);
-  const thing = of.thing?.noun === "cluster" ? null : thingOf(of);
+/** `others` have the same cause. One of them adds its remedies only if it waits for a person, as in `aether health`. */
+export function FindingLine({
+  of,
+  others = [],
+  children,
+}: { readonly of: Finding; readonly others?: readonly Finding[] } & Children) {
+  const { severity, since, onset = since } = of;
+  const offered = [of, ...others.filter(({ needsPerson }) => needsPerson)].flatMap((finding) =>
+    remediesOf(finding).map((remedy) => ({ finding, remedy })),
+  );
+  const distinct = [...Map.groupBy(offered, ({ remedy }) => remedy.command)].filter(([command]) => command !== "");
   return (
     <li>
       <Mark tone={toneOf(severity)} />
       <div>
         <p>
           <span class="unseen">{severity}: </span>
-          <b>{thing === null ? summary : <ThingLink thing={thing}>{summary}</ThingLink>}</b>{" "}
-          {since !== null && <Time at={since} />}
+          <b>
+            <Summary of={of} />
+          </b>{" "}
+          {onset !== null && <Time at={onset} />}
         </p>
-        {!isPast() && next.command !== "" && (
-          <p class="next">
-            {next.when !== "" && <span class="quiet">{sentenceCase(next.when)}:</span>} <Command text={next.command} />
+        {others.slice(0, othersMax).map((other) => (
+          <p>
+            <span class="quiet">Also:</span> <Summary of={other} />
           </p>
-        )}
+        ))}
+        {others.length > othersMax && <p class="quiet">And {others.length - othersMax} more with this cause.</p>}
+        {!isPast() &&
+          distinct.map(([command, same]) => (
+            <FindingRemedy key={command} {...(same.find(({ remedy }) => remedy.action) ?? same[0]!)} />
+          ))}
       </div>
-      <div class="tools">
-        {action !== null && (
-          <Action
-            label={sentenceCase(action.label)}
-            command={(answers) => commandOfFinding(of, answers[action.asks ?? ""])}
-            path={action.path}
-            body={(answers) => ({ ...action.body, ...answers })}
-            kind={action.asks === null ? "primary" : "danger"}
-            question={`${sentenceCase(action.label)}?`}
-            done={`${sentenceCase(action.label)}: the cluster has accepted it.`}
-          >
-            <p>{summary}.</p>
-            {of.count > 1 && <p>This is for {of.thing?.id} only.</p>}
-            {/^(if|when|once) /.test(next.when) && <p>Do this only {next.when}.</p>}
-            {action.asks !== null && <Field label="Reason, for the log" name={action.asks} required />}
-          </Action>
-        )}
-        {children}
-      </div>
+      <div class="tools">{children}</div>
     </li>
+  );
+}
+
+/** The findings with one cause are one line. */
+export const FindingLines = ({ of }: { readonly of: readonly (Reason | AlertShown)[] }) => (
+  <>
+    {groupByOrigin(of).map(
+      ([first, ...others]) =>
+        first && (
+          <FindingLine key={first.origin ?? `${first.rule} ${thingOf(first)}`} of={first} others={others}>
+            {first.acknowledged && <span class="quiet">acknowledged</span>}
+          </FindingLine>
+        ),
+    )}
+  </>
+);
+
+const othersMax = 5;
+
+type Remedy = OfferedRemedy & Partial<Pick<Finding, "action">>;
+
+/** A member of 0.7.0 gives only the first. */
+const remediesOf = ({ remedies, next, action }: Finding): readonly Remedy[] => remedies ?? [{ ...next, action }];
+
+function Summary({ of }: { readonly of: Finding }) {
+  const summary = openingCase(of.summary, of.thing?.id);
+  const thing = of.thing?.noun === "cluster" ? null : thingOf(of);
+  return thing === null ? <>{summary}</> : <ThingLink thing={thing}>{summary}</ThingLink>;
+}
+
+function FindingRemedy({ finding: { summary, thing, count }, remedy }: { readonly finding: Finding; readonly remedy: Remedy }) {
+  const { action = null } = remedy;
+  if (action === null) return <RemedyLine of={remedy} />;
+  // The button switches on one member, where the command starts them all.
+  const command = action.path.endsWith("/power") && thing !== null ? aether`node power ${thing.id} on` : remedy.command;
+  return (
+    <RemedyLine of={remedy}>
+      <RemedyAction remedy={{ ...remedy, command }} action={action} body={() => action.body}>
+        <p>{openingCase(summary, thing?.id)}.</p>
+        {count > 1 && <p>This is for {thing?.id} only.</p>}
+      </RemedyAction>
+    </RemedyLine>
   );
 }
 
@@ -78,9 +114,7 @@ export function FindingsAbout({ things }: { readonly things: readonly string[] }
   const reasons = [...new Map(about.map((reason) => [`${reason.rule} ${thingOf(reason)}`, reason])).values()];
   return reasons.length === 0 ? null : (
     <ul class="card lines findings" aria-label="What is wrong">
-      {reasons.map((reason) => (
-        <FindingLine key={`${reason.rule} ${thingOf(reason)}`} of={reason} />
-      ))}
+      <FindingLines of={reasons} />
     </ul>
   );
 }

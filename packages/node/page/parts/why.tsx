@@ -4,7 +4,8 @@ import type { Link, Why } from "@aether/core/internal/monitoring/why/shapes";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import { withQuery } from "../text/place.ts";
-import { Card, Command, Time } from "./basics.tsx";
+import { Card, Time } from "./basics.tsx";
+import { RemedyLine } from "./remedies/line.tsx";
 
 const nouns = ["agent", "alert", "app-service", "auction", "deployment", "node", "placement", "routing", "volume", "workload"];
 const maxAgeMs = 30_000;
@@ -22,14 +23,16 @@ export function WhyCard({ thing }: { readonly thing: string }) {
           <Line key={link.text} start={link.relation === "symptom" ? "" : link.relation} link={link} />
         ))}
         {why.cause === "unknown" && <li>The cause is unknown: the log shows no change that explains it.</li>}
+        {why.certainty === "likely" && <li>The cause is likely, not proven.</li>}
+        {why.note !== undefined && <li>Note: {why.note}</li>}
         {why.undo !== null && (
           <li>
-            <span class="quiet">To undo:</span> <Command text={why.undo} />
+            <RemedyLine of={{ when: "to undo", command: why.undo }} />
           </li>
         )}
         {why.next !== null && (
           <li>
-            <span class="quiet">Next:</span> {why.next}
+            <Next text={why.next} />
           </li>
         )}
       </ol>
@@ -40,6 +43,17 @@ export function WhyCard({ thing }: { readonly thing: string }) {
         ))}
       </ul>
     </Card>
+  );
+}
+
+/** The step may be a command, end in one, or be advice in words. */
+function Next({ text }: { readonly text: string }) {
+  const [, when = "next", command] = /^(?:(.*): )?(aether [^;,]*)$/.exec(text) ?? [];
+  if (command !== undefined) return <RemedyLine of={{ when, command }} />;
+  return (
+    <p>
+      <span class="quiet">Next:</span> {text}
+    </p>
   );
 }
 

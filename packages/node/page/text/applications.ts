@@ -1,10 +1,8 @@
 /** An application is the services that name it. This sums them up, and lays out who uses whom. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
-/** A service's state for people: a crash loop counts before a deployment. */
-export type ShownState = ServiceShown["state"] | "failing";
-
-export const shownState = ({ state, failing }: ServiceShown): ShownState => (failing === undefined ? state : "failing");
+export type ShownState = ReturnType<typeof shownServiceState>;
 
 export interface Application {
   readonly name: string;
@@ -20,6 +18,8 @@ export interface Application {
 
 const worstStates: readonly ShownState[] = [
   "failing",
+  "down",
+  "unreachable",
   "degraded",
   "empty",
   "deploying",
@@ -35,7 +35,7 @@ export function groupApplications(all: readonly ServiceShown[]): readonly Applic
   return groups.map(([name, services]) => ({
     name,
     tenant: services[0]!.tenant,
-    state: worstStates.find((worst) => services.some((one) => shownState(one) === worst)) ?? services[0]!.state,
+    state: worstStates.find((worst) => services.some((one) => shownServiceState(one) === worst)) ?? services[0]!.state,
     services,
     addresses: [...new Set(services.flatMap(({ addresses }) => addresses))],
     versions: [...new Set(services.flatMap(({ version }) => version || []))],

@@ -22,10 +22,11 @@ import { WhyCard } from "../parts/why.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { durationText } from "../text/words.ts";
+import { RemedyButton } from "../parts/remedies/button.tsx";
 
 const shownMax = 100;
 
-export const view: View = { List: Alerts, One: Alert, search };
+export const view: View = { List: Alerts, One: Alert, search, slots: { "remedy.tools": RemedyButton } };
 
 async function search(): Promise<readonly Hit[]> {
   const { alerts } = await call<AlertList>(`${apiPaths.alerts.list}?consistency=stale`);

@@ -17,13 +17,14 @@ import { WhyCard } from "../parts/why.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
-import { groupApplications, shownState, type Application } from "../text/applications.ts";
+import { groupApplications, type Application } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
 import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
 import { ServiceStops } from "../parts/stops.tsx";
+import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 export const view: View = { List: Applications, One: OneApplication, search };
 
@@ -37,7 +38,7 @@ async function search(): Promise<readonly Hit[]> {
         kind: "Service",
         name: nameInApplication(service),
         to,
-        state: shownState(service),
+        state: shownServiceState(service),
         detail: `of ${name}`,
         isRow: true,
       })),
@@ -151,10 +152,8 @@ function Details({ application }: { readonly application: Application }) {
         />
       </div>
       {routed.length > 0 && !isPast() && <Traffic services={routed} />}
-      <div class="columns">
-        <Services services={services} />
-        <Graph application={application} />
-      </div>
+      <Services services={services} />
+      <Graph application={application} />
       {jobs.length > 0 && <Jobs jobs={jobs} />}
       <ApplicationBackups name={name} />
       <Slot name="application.cards" of={{ name, services }} />
@@ -174,7 +173,8 @@ function Condition({ service }: { readonly service: ServiceShown }) {
       </>
     );
   if (trouble === null || (state !== "degraded" && state !== "deploying")) return null;
-  return <Callout tone={toneOf(state)} text={`${name} is ${state}: ${trouble}`} />;
+  const shown = shownServiceState(service);
+  return <Callout tone={toneOf(shown)} text={`${name} is ${shown}: ${trouble}`} />;
 }
 
 const Services = ({ services }: { readonly services: readonly ServiceShown[] }) => (
@@ -192,10 +192,10 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
         State: (one) =>
           one.state === "deploying" && one.deployment !== null ? (
             <ThingLink thing={`deployment/${one.deployment.id}`}>
-              <ServiceState of={shownState(one)} />
+              <ServiceState of={shownServiceState(one)} />
             </ThingLink>
           ) : (
-            <ServiceState of={shownState(one)} />
+            <ServiceState of={shownServiceState(one)} />
           ),
         Ready: ({ ready, total, stoppedInstances }) =>
           `${ready} of ${total}${stoppedInstances ? `, ${stoppedInstances.length} stopped` : ""}`,

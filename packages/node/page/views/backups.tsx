@@ -1,21 +1,21 @@
 /** The backups, and what a restore of one would change. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { BackupsAnswer, RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
+import type { BackupsAnswer } from "@aether/core/internal/cluster/backup-job/shapes";
 import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
 import { isPast, mayChange, shown } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
-import { Callout, Card, Empty, Facts, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
+import { Callout, Card, Empty, Facts, Heading, Loaded, Time } from "../parts/basics.tsx";
 import { consentToAll, StakesList } from "../parts/stakes.tsx";
 import { Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import { counted, cut, durationText, shellWord, sizeText, valueText } from "../text/words.ts";
+import { counted, cut, durationText, sizeText } from "../text/words.ts";
+import { Changes, listEffects, type Plan } from "../parts/restore-plan.tsx";
 
 type Answer = typeof BackupsAnswer.Type;
-type Plan = Omit<typeof RestorePlan.Type, "source">;
 
 export const view: View = { List: Backups, One: Backup, search };
 
@@ -103,20 +103,7 @@ function Backup({ id }: { readonly id: string }) {
   });
   const plan = read.value && (mayPlan ? read.value : reverseDiff(read.value));
   const count = plan === undefined ? 0 : plan.created + plan.changed + plan.removed;
-  const effects = plan && [
-    ...(plan.disrupted ?? []).map(({ name, effect }) => `${name} would be ${effect}`),
-    ...(plan.deployments ?? []).flatMap(({ service, rolledBack, returnsTo }) => [
-      ...(rolledBack === null ? [] : [`${rolledBack} would be rolled back`]),
-      ...(returnsTo === null ? [] : [`${service} would return to ${returnsTo}`]),
-    ]),
-    ...(plan.closedEntrances ?? []).map((node) => `the entrance ${node} would close`),
-    ...(plan.revertedSecrets ?? []).map(
-      ({ name, removed, usedBy }) =>
-        `the secret ${name} of ${usedBy.join(", ")} would ${removed ? "be removed" : "get its earlier value"}`,
-    ),
-    ...(plan.missingVolumes ?? []).map((volume) => `the volume ${volume} is gone`),
-    ...(plan.missingArtifacts ?? []).map(({ file }) => `the artifact ${file} is gone`),
-  ];
+  const effects = plan && listEffects(plan);
   return (
     <>
       <Heading title={`Backup ${id.slice(0, 8)}`}>
@@ -144,7 +131,7 @@ function Backup({ id }: { readonly id: string }) {
         title="What a restore would change now"
         tools={plan && <span class="quiet">{counted(plan.unchanged, "thing")} unchanged</span>}
       >
-        <Loaded read={read}>{() => <Changes plan={plan!} id={id} />}</Loaded>
+        <Loaded read={read}>{() => <Changes plan={plan!} command={aether`backup diff ${id}`} />}</Loaded>
       </Card>
     </>
   );
@@ -163,30 +150,3 @@ const reverseDiff = (diff: Plan): Plan => ({
     fields: thing.fields.map(({ field, from, to }) => ({ field, from: to!, to: from! })),
   })),
 });
-
-const outcomes = { created: ["good", "comes back"], changed: ["busy", "changes"], removed: ["bad", "is removed"] } as const;
-
-const Changes = ({ plan: { things, kept, truncated }, id }: { readonly plan: Plan; readonly id: string }) => (
-  <>
-    <Table
-      label="Changes"
-      rows={things}
-      empty={<Empty>Nothing: the cluster is as this backup has it.</Empty>}
-      columns={{
-        Thing: (thing) => `${thing.noun} ${thing.id}`,
-        Outcome: ({ kind }) => <Status of={outcomes[kind][1]} tone={outcomes[kind][0]} />,
-        "Now → after the restore": ({ kind, fields }) =>
-          kind === "changed" &&
-          fields.slice(0, 20).map(({ field, from, to }) => (
-            <div>
-              {field}: <del>{cut(valueText(from), 120)}</del> → <ins>{cut(valueText(to), 120)}</ins>
-            </div>
-          )),
-      }}
-    />
-    {kept.slice(0, 20).map((thing) => (
-      <p class="more">{`${thing.noun} ${thing.id} stays as it is: ${thing.why}`}</p>
-    ))}
-    {truncated && <Empty command={`aether backup diff ${shellWord(id)}`}>There is more than this page shows:</Empty>}
-  </>
-);

@@ -23,18 +23,17 @@ import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
-import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { LastLines, WorkloadLogsLink } from "../parts/last-lines.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { Secrets } from "../parts/workload/definition.tsx";
-import { aether } from "../text/command.ts";
 import { allowedVerbs, type Verb } from "../text/steering.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 import { shownName, splitEnding, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { Steering } from "../parts/steering.tsx";
 
 interface DeploymentList {
   readonly deployments: readonly DeploymentSummary[];
@@ -339,53 +338,3 @@ function figureRows({ deployment, judgement }: EvaluatedDeployment) {
 /** Such as "3 (1.5%)". A count of zero has no percentage, so a version without requests causes no division by zero. */
 const countWithPercent = (count: number, requests: number): string =>
   count === 0 ? "0" : `${numberText(count)} (${numberText((100 * count) / requests)}%)`;
-
-/** The buttons for `verbs`. "Roll back" and "Complete" ask first, because they stop instances. The others act at the first click. */
-function Steering({ id, verbs }: { readonly id: string; readonly verbs: readonly Verb[] }) {
-  const paths = apiPaths.deployments;
-  return (
-    <>
-      {verbs.includes("pause") && (
-        <Action label="Pause" command={aether`app pause ${id}`} path={paths.pause(id)} done={`${id} is paused.`} />
-      )}
-      {verbs.includes("resume") && (
-        <Action label="Resume" command={aether`app resume ${id}`} path={paths.resume(id)} done={`${id} goes on.`} />
-      )}
-      {verbs.includes("rollback") && (
-        <Action
-          label="Roll back"
-          command={({ reason }) => aether`app cancel ${id} --reason ${reason}`}
-          path={paths.rollback(id)}
-          body={(answers) => answers}
-          kind="danger"
-          question={`Roll back ${id}?`}
-          done={`${id} is being rolled back.`}
-        >
-          <p>All traffic returns to the stable version, and the candidate's instances are stopped.</p>
-          <Field label="Reason, for the log" name="reason" />
-        </Action>
-      )}
-      {verbs.includes("promote") && (
-        <Action
-          label="Promote"
-          command={aether`app promote ${id}`}
-          path={paths.promote(id)}
-          kind="primary"
-          done={`${id} goes to its next step.`}
-        />
-      )}
-      {verbs.includes("complete") && (
-        <Action
-          label="Complete"
-          command={aether`app complete ${id}`}
-          path={paths.complete(id)}
-          kind="primary"
-          question={`Complete ${id}?`}
-          done={`${id} is being completed.`}
-        >
-          <p>The old instances are stopped. Going back then takes a new deployment.</p>
-        </Action>
-      )}
-    </>
-  );
-}

@@ -26,6 +26,7 @@ import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted, numberText } from "../text/words.ts";
+import { DrainWarnings } from "../parts/drain-warnings.tsx";
 
 export const view: View = { List: Nodes, One: Node, search };
 
@@ -178,6 +179,7 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
       <p>
         Its instances move to other nodes or stop, and it gets no new ones.{member > 0 && " As a member, it no longer leads."}
       </p>
+      <DrainWarnings nodes={[name]} />
       <Field label="Reason, for the log" name="reason" />
     </Action>
   );

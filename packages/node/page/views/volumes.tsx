@@ -22,10 +22,11 @@ import type { Hit } from "../text/search.ts";
 import { estimateLoss, usageText, volumeState } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
 import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
+import { toneOf } from "../text/tones.ts";
 
 type List<T> = { readonly volumes: readonly T[] };
 
-const nouns = ["volume", "volume-migration", "placement", "agent"];
+const nouns = ["volume", "volume-migration", "placement", "agent", "alert"];
 const catalogNouns = ["volume-backup", "volume-job", "volume", "workload"];
 
 export const view: View = {
@@ -72,7 +73,7 @@ async function findCopies(): Promise<readonly Hit[]> {
 const VolumeStatus = ({ of }: { readonly of: VolumeShown | undefined }) => {
   if (of === undefined) return <Status of="absent" tone="idle" children="absent" />;
   const [text, tone] = volumeState(of);
-  return <Status of={text} tone={tone} children={text} />;
+  return <Status of={text} tone={of.findings?.[0] ? toneOf(of.findings[0].severity) : tone} children={text} />;
 };
 
 function Volumes() {

@@ -27,8 +27,9 @@ import { worstFirst } from "../text/tones.ts";
 import { counted } from "../text/words.ts";
 import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 import { InstanceStops } from "../parts/stops.tsx";
+import { shownState } from "@aether/core/internal/monitoring/finding/shown-state";
 
-const nouns = ["workload", "placement", "auction", "agent"];
+const nouns = ["workload", "placement", "auction", "agent", "alert"];
 
 export const view: View = { List: Workloads, One: Workload, search };
 
@@ -54,7 +55,7 @@ function Workloads() {
   const rows = useMemo(() => {
     const chosen = read.value?.workloads.filter((one) => (query["state"] ?? one.state) === one.state) ?? [];
     const found = matching(chosen, (one) => [one.name, one.fullName, one.state, one.kind, one.type, one.tenant, one.node]);
-    return worstFirst(found, (one) => one.state);
+    return worstFirst(found, shownState);
   }, [read.value, query]);
   return (
     <>
@@ -77,7 +78,7 @@ function Workloads() {
               }
               columns={{
                 Workload: (one) => <ThingLink thing={`workload/${one.name}`}>{nameInApplication(one)}</ThingLink>,
-                State: (one) => <Status of={one.state} />,
+                State: (one) => <Status of={shownState(one)} />,
                 Ready: ({ ready, desired }) => `${ready} of ${desired}`,
                 Kind: ({ kind, type }) => `${kind} ${type}`,
                 Application: ({ application }) => application && <ApplicationLink name={application} />,
@@ -99,7 +100,7 @@ function Workload({ id }: { readonly id: string }) {
   const read = useWorld<WorkloadShown>(apiPaths.workloads.get(id), nouns);
   return (
     <>
-      <Heading title={shownName(id, read.value?.fullName)} status={read.value && <Status of={read.value.state} />}>
+      <Heading title={shownName(id, read.value?.fullName)} status={read.value && <Status of={shownState(read.value)} />}>
         {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
         {read.value && <Steering workload={read.value} />}
       </Heading>

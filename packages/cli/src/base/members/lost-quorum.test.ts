@@ -22,7 +22,7 @@ it("advises a start first while that can keep everything", () => {
 });
 
 it("advises a rebuild when no machine is left", () => {
-  expect(advise([], [])?.next.command).toBe("aether cluster destroy prod");
+  expect(advise([], [])?.next.command).toBe("aether cluster rebuild FILE");
 });
 
 it("believes no list that lacks a member which answers", () => {

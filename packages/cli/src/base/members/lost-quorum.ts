@@ -61,7 +61,7 @@ export async function viewWithMachines(first: ClusterView, connection: Connectio
 
 /** `existing`: the members of which the vendor lists a machine; null on own hosts, and if the vendor could not be asked. */
 export function adviseOnQuorum(
-  { name, quorum, members }: AdviceFacts,
+  { quorum, members }: AdviceFacts,
   vendor: string,
   existing: readonly string[] | null,
 ): QuorumAdvice | null {
@@ -82,8 +82,9 @@ export function adviseOnQuorum(
   }
   const deleted = names.filter((member) => !existing.includes(member));
   if (existing.length === 0) {
-    const command = `aether cluster destroy ${name}`;
-    const next = { when: "if these are the credentials of its account, make way for a bootstrap with --from-backup", command };
+    const when =
+      "if these are the credentials of its account, with its recovery file (without one: docs/runbooks/all-disks-lost.md)";
+    const next = { when, command: "aether cluster rebuild FILE" };
     return { deleted, isLost: true, summary: `${vendor} has no machine of any member`, next };
   }
   const summary =

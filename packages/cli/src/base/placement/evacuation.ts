@@ -2,8 +2,8 @@
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
-import { explainHeldStop, limitText } from "./availability.ts";
-import { orNull, readCarried, readWorkload, tiesTo } from "./read.ts";
+import { explainHeldStop, limitText, tiesTo } from "@aether/core/internal/maintenance/drain-plan/availability";
+import { orNull, readCarried, readWorkload } from "./read.ts";
 import { reasonsText, statusText } from "./text.ts";
 
 /** One poll reads the details of at most so many workloads. */

@@ -3,7 +3,6 @@ import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { listRoute } from "../context/list-items.ts";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { Failure } from "../terminal/failure.ts";
 
 export const workloadsRoute = listRoute("workloads", "list", "workloads", ({ name }) => name);
@@ -27,7 +26,3 @@ export function nullIfNotFound(error: unknown): null {
   if (error instanceof Failure && error.reason === "not_found") return null;
   throw error;
 }
-
-/** Whether the volume keeps its instance from running on any other node. */
-export const tiesTo = (node: string, volume: WorkloadShown["volumes"][number]): boolean =>
-  volume.node === node && !isShared(volume.driver) && volume.hasCurrentCopy !== true;

@@ -38,7 +38,7 @@ export async function startDaemons(
       );
     if (instance.rawState === "unreachable") {
       const hint =
-        `switch the machine on: its node starts with it. If it is lost for good: aether node replace ${name}\n` +
+        `switch the machine on: its node starts with it. If it is lost for good: aether node recover ${name}\n` +
         "      or, if most members are: aether cluster recover";
       throw new Failure(exit.notReady, `${name} cannot be started: ${instance.facts["silence"]}`, hint);
     }

@@ -6,10 +6,10 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { formatRestoredSecrets, formatPlannedSecrets } from "../../storage/volume/secrets-text.ts";
+import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
-import { fateText } from "../../storage/volume/backup-text.ts";
+import { formatRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { prepareWait } from "../../storage/volume/await-users.ts";
 import { chooseSet } from "./choose.ts";
 
@@ -72,7 +72,7 @@ async function chooseSnapshot(target: Target, snapshot: string): Promise<Choice>
   const shown = await readSnapshots(target);
   const { at, volumes, obstacle } = findSnapshot(target, shown, snapshot);
   refuseBy(obstacle);
-  const plan = planText(shown.volumes) + formatLeftOutDisks(shown);
+  const plan = formatRestorePlan(shown.volumes) + formatLeftOutDisks(shown);
   return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan };
 }
 
@@ -88,33 +88,19 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
     source: { backup: found.id },
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes: found.volumes.map(({ volume }) => volume),
-    plan: planText(known.volumes) + leftOutText(known, "the restore does not change"),
+    plan: formatRestorePlan(known.volumes) + leftOutText(known, "the restore does not change"),
   };
 }
 
-function chooseUndo({ name }: Target, { undo, volumes: planned, leftOut }: SetsShown): Choice {
+function chooseUndo({ name }: Target, sets: SetsShown): Choice {
+  const { undo } = sets;
   if (undo === null)
     throw new Failure(
       exit.notFound,
       `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
       `for its backups: aether app backup list ${name}`,
     );
-  const all = planned.map(({ volume }) => volume);
-  // A member of 0.7.0 names no volumes.
-  const { volumes = all } = undo;
-  const unchanged = [...all, ...leftOut].filter((volume) => !volumes.includes(volume));
-  const warning =
-    unchanged.length === 0 ? "" : `warning: the undo does not change ${unchanged.join(", ")}, of which no earlier data is kept\n`;
-  const plan = planText(planned.filter(({ volume }) => volumes.includes(volume))) + warning;
-  return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, volumes, plan };
-}
-
-function planText(volumes: SetsShown["volumes"]): string {
-  const lines = volumes.map(({ volume, restorePlan: plan }) => {
-    if (plan === undefined) return "";
-    return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
-  });
-  return lines.join("") + formatPlannedSecrets(volumes.map(({ restorePlan }) => restorePlan));
+  return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, ...planUndo(sets) };
 }
 
 async function requireRestored(target: Target, jobs: readonly JobShown[]): Promise<void> {

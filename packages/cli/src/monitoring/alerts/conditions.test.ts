@@ -150,7 +150,7 @@ const stories: readonly (readonly [
     sample("NetworkNodeRemoved"),
   ],
   ["node-cloned:a1 critical", "aether node revoke a1", [warned("name-shared")], warned()],
-  ["node-disk-full:a1 critical", "aether volume list", [warned("disk-full")], warned()],
+  ["node-disk-full:a1 critical", "aether node disk a1", [warned("disk-full")], warned()],
   ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
   ["storage-pool-low:a1 critical", "aether node show a1", [poolFault(true)], warned()],
   [

@@ -107,6 +107,7 @@ function seenFromHere({ name, index, leader, quorum, members, otherCluster }: Cl
   const nobody = {
     summary: "no member answers from here",
     next: { when: "if the network is not at fault", command: "aether cluster start" },
+    alternatives: [{ when: "if every member is lost, with the recovery file", command: "aether cluster rebuild FILE" }],
     needsPerson: true,
   };
   const reasons = members.some(({ answers }) => answers)

@@ -36,3 +36,12 @@ it("every command of the page is in the grammar, in today's spelling", () => {
   });
   expect(wrong).toEqual([]);
 });
+
+it("the tables of remedies name today's commands", () => {
+  const sources = ["text/remedies.ts", "parts/remedies/dialogs.tsx"].map((file) =>
+    readFileSync(join(import.meta.dirname, "../../../../node/page", file), "utf8"),
+  );
+  const keys = Array.from(sources.join("").matchAll(/^ {2}"([a-z -]+)":/gm), ([, key]) => key);
+  expect(keys.length).toBeGreaterThan(40);
+  expect(keys.filter((key) => !commands.some(({ path }) => path.join(" ") === key))).toEqual([]);
+});

@@ -17,12 +17,13 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { readCatalog } from "../volume/backup-api.ts";
-import { formatPlannedSecrets, formatRestoredSecrets } from "../volume/secrets-text.ts";
+import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
 import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
 import { run as revert } from "../vm-snapshot/revert.ts";
 import { run as undoRestore } from "./undo.ts";
+import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 interface Requested {
   readonly workload: string;

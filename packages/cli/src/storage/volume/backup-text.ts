@@ -92,10 +92,3 @@ export function removalText(catalog: CatalogShown | undefined): string {
   const snapshots = length === 0 ? "" : `, with its ${length === 1 ? "snapshot" : `${length} snapshots`}`;
   return `${snapshots} (${last === undefined ? "no backup of it is known" : `its backups stay, the newest of ${momentText(last.at)}`})`;
 }
-
-/** What becomes of the data that a restore replaces. */
-export function fateText({ staysOn, whyNotKept }: RestorePlan): string {
-  if (staysOn !== undefined)
-    return `stays on ${staysOn}, which does not answer. If ${staysOn} returns before the swap, the restore ends; later, --undo brings it back`;
-  return whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
-}

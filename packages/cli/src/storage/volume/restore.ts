@@ -14,10 +14,11 @@ import { chooseBackup } from "./choose-backup.ts";
 import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { formatRestoredSecrets, formatPlannedSecrets } from "./secrets-text.ts";
+import { formatRestoredSecrets } from "./secrets-text.ts";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
-import { fateText, omittedJournalsText } from "./backup-text.ts";
+import { omittedJournalsText } from "./backup-text.ts";
 import { prepareWait } from "./await-users.ts";
+import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 interface Choice {
   readonly task: JobTask;

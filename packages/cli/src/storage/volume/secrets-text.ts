@@ -1,14 +1,5 @@
 /** What a restore says about the generated secrets that go with its data. */
-import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { Outcome, SecretOutcome } from "@aether/core/internal/storage/job/shapes";
-
-export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[]): string {
-  const paths = new Set(plans.flatMap((plan) => plan?.secrets ?? []));
-  return Array.from(
-    paths,
-    (path) => `the generated secret ${path} goes with the data; if its value changes, its users restart\n`,
-  ).join("");
-}
 
 /** Of the jobs that restore several volumes, only the last one sets the secret. */
 export function formatRestoredSecrets(outcomes: readonly Outcome[]): string {

@@ -59,7 +59,7 @@ export const nodeDiskFull: Condition<AgentRow> = {
     if (agentLifecycle(row) !== "active" || why === undefined) return null;
     return {
       summary: `the disk of node ${name} is full, so it gets no new work: ${why}`,
-      next: { when: "to see what its volumes hold; then delete files or remove a volume", command: "aether volume list" },
+      next: { when: "to see what fills it, and what can be freed", command: `aether node disk ${name}` },
       needsPerson: true,
     };
   },

@@ -10,6 +10,10 @@ import { hasJoined, joinedMembers, type NodeRow } from "./state.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { disruptionOf } from "../disruption/state.ts";
 import { describeDeletedMachine } from "./deleted-machine.ts";
+import { fences } from "../../fencing/fence/state.ts";
+import type { Remedy } from "../../kernel/remedy.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { recoveryRemedy } from "./recovery-remedy.ts";
 
 export const memberDown: Condition<NodeRow> = {
   name: "member-down",
@@ -40,9 +44,26 @@ export const isSilent = ({ contact }: NodeRow): boolean => contact === "suspecte
 
 export function describeSilentMember(world: World, name: string, hasQuorum = true): Finding {
   const ofMachine = hasQuorum ? describeMissingMachine(world, name) : undefined;
-  const finding = ofMachine ?? downFinding(name, theCluster(world)?.row.provider ?? "local", hasQuorum);
+  const provider = theCluster(world)?.row.provider ?? "local";
+  const finding =
+    ofMachine ?? (provider === "hosts" && hasQuorum ? describeSilentHost(world, name) : downFinding(name, provider, hasQuorum));
   return { ...finding, effect: "redundancy", origin: nodeOrigin(name) };
 }
+
+/** Only a person knows whether a host is dead. A replacement gives its disk up, so it is offered only when the data is back. */
+function describeSilentHost(world: World, name: string): Finding {
+  const down = downFinding(name, "hosts");
+  const recovery = recoveryRemedy(world, name);
+  const ifDead = recovery ?? replaceRemedy(name);
+  const fence = world.get(fences, name)?.row;
+  const isConfirmedOff = fence?.state === "proven" && fence.proof?.by === "operator";
+  const holdsOnlyCopy = recovery === undefined && world.countBy(volumes, "kept", name) > 0;
+  if (holdsOnlyCopy)
+    return { ...down, alternatives: [{ ...ifDead, cost: { kind: "data", text: "its volumes, which have no backup" } }] };
+  return isConfirmedOff ? { ...down, next: ifDead, alternatives: [down.next] } : { ...down, alternatives: [ifDead] };
+}
+
+const replaceRemedy = (name: string): Remedy => ({ when: "if its machine is gone", command: `aether node replace ${name}` });
 
 /** Undefined unless the member lacks a cloud machine that could be switched on. */
 export function describeMissingMachine(world: World, name: string): Finding | undefined {
@@ -60,13 +81,12 @@ export function describeMissingMachine(world: World, name: string): Finding | un
 
 /** The leader works the power switches, so without a quorum only the operator's computer can help. */
 export function downFinding(name: string, provider: Provider, hasQuorum = true): Finding {
-  const ifGone = provider === "hosts" && hasQuorum ? ` (if its machine is gone: aether node replace ${name})` : "";
   return {
     summary: `member ${name} does not answer`,
     next:
       isCloud(provider) && hasQuorum
         ? { when: "if its machine is off", command: `aether node power ${name} on` }
-        : { when: `to bring it back${ifGone}`, command: "aether cluster start" },
+        : { when: "to bring it back", command: "aether cluster start" },
     needsPerson: !isCloud(provider) || !hasQuorum,
     ...(provider !== "hosts" && hasQuorum && { action: post("Switch on", `/v1/nodes/${name}/power`, { action: "on" }) }),
   };
@@ -84,14 +104,14 @@ export function marginFinding(voters: number, silent: readonly string[]): Findin
   };
 }
 
-/** {@link marginFinding}, with advice that fits a member without a machine. */
+/** {@link marginFinding}, with the first remedy of a silent member. */
 export function describeMargin(world: World, voters: number, silent: readonly string[]): Finding | null {
   const margin = marginFinding(voters, silent);
-  const [missing] = silent.flatMap((name) => describeMissingMachine(world, name) ?? []);
   if (margin === null) return null;
+  const own = silent.map((name) => describeSilentMember(world, name).next).find(({ command }) => command !== margin.next.command);
   return {
     ...margin,
-    ...(missing && { next: missing.next }),
+    next: own ?? margin.next,
     ...(silent.every((name) => isDownOnPurpose(world, name)) && { severity: "warning" }),
     effect: "redundancy",
     origin: nodeOrigin(silent.join()),

@@ -11,7 +11,10 @@ export function recoveryRemedy(world: World, node: string): Remedy | undefined {
   const held = world.by(volumes, "kept", node);
   const unmirrored = held.filter(({ row }) => !peersOf(row).some((copy) => isCurrent(world, copy)));
   const copyTimes = unmirrored.flatMap((volume) => newestCopyAt(world, volume) ?? []);
-  const remedy = { when: "if its host is dead, to bring its data back on other nodes", command: `aether node recover ${node}` };
+  const remedy = {
+    when: "if its host will not come back, to bring its data back on other nodes",
+    command: `aether node recover ${node}`,
+  };
   if (copyTimes.length > 0) return { ...remedy, cost: writesSince(Math.min(...copyTimes)) };
   return unmirrored.length < held.length ? remedy : undefined;
 }

@@ -26,7 +26,10 @@ export const operationStopped: Condition<OperationRow> = {
       summary: `${row.kind} ${id} has stopped: ${left === undefined ? row.stopped.why : `${left.node}: ${left.why || "it is still drained"}`}`,
       next: { when: "to see why, and how to go on", command: `aether operation show ${id}` },
       needsPerson: true,
-      ...(left !== undefined && { severity: "critical" }),
+      ...(left !== undefined && {
+        severity: "critical",
+        alternatives: [{ when: "once that node is well", command: `aether node undrain ${left.node}` }],
+      }),
     };
   },
 };

@@ -45,7 +45,7 @@ it("brings a member back as its kind of cluster does", () => {
     action: { path: "/v1/nodes/n2/power" },
   });
   expect(downFinding("n2", "hetzner", false).next.command).toBe("aether cluster start");
-  expect(downFinding("n2", "hosts").next.when).toContain("aether node replace n2");
+  expect(downFinding("n2", "hosts").next.command).toBe("aether cluster start");
   expect(downFinding("n2", "hosts").action).toBeUndefined();
 });
 

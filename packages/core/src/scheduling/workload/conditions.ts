@@ -19,6 +19,7 @@ import { showInstance, summariseWorkload } from "./show.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { traceWork } from "./trace.ts";
+import { describeMissingData } from "../../storage/backup/unavailable.ts";
 
 type Verdict = Finding | "unknown" | null;
 
@@ -153,9 +154,11 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   // Instances that run on at a lost node are among the waiting ones. They raise no alert unless others wait too.
   const onLostNodes = world.by(placements, "workload", name).filter((placement) => runsOnAtLostNode(world, placement, row));
   if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
+  // Only its node knows that a volume's data is missing, as after the node has got a new machine.
+  const [emptyVolume] = waiting.reasons.flatMap(({ text }) => /the data of volume (\S+) is missing/.exec(text)?.[1] ?? []);
   return {
     summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
-    next: askWhy(world, name),
+    next: emptyVolume === undefined ? askWhy(world, name) : describeMissingData(world, emptyVolume).next,
     ...(row.spec.type === "service" && gravity(ready === 0)),
   };
 }

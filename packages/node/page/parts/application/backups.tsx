@@ -1,12 +1,14 @@
 /** The backups that hold all volumes of an application. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { useWorld } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
 import { cut, sizeText } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import { Callout, Card, Empty, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
+import { rowTools } from "../guards.tsx";
+import { holdsText, RestoreApplication } from "./restore.tsx";
 
 const nouns = ["volume-backup", "volume-job", "volume", "workload"];
 
@@ -14,7 +16,7 @@ const nouns = ["volume-backup", "volume-job", "volume", "workload"];
 export function ApplicationBackups({ name }: { readonly name: string }) {
   const { value } = useWorld<SetsShown>(apiPaths.applicationBackups.list(name), nouns);
   if (value === undefined || value.volumes.length === 0) return null;
-  const { backups, leftOut, restoring } = value;
+  const { backups, leftOut, restoring, undo } = value;
   const newest = backups.findLast(({ obstacle }) => obstacle === null);
   const backUp = (
     <Action
@@ -26,7 +28,7 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
     />
   );
   return (
-    <Card title="Backups" tools={backUp}>
+    <Card title="Backups" tools={[undo !== null && <RestoreApplication name={name} undo />, backUp]}>
       {restoring.length > 0 && <Restoring jobs={restoring} />}
       {leftOut.length > 0 && <Callout tone="warn" text={`No [backup] covers ${cut(leftOut.join(", "), 200)}.`} />}
       <Table
@@ -41,9 +43,10 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
           Volumes: ({ volumes }) => volumes.length,
           Size: ({ bytes }) => bytes !== null && sizeText(bytes),
           Holds: holdsText,
+          Actions: ({ id, obstacle }) => rowTools(obstacle === null && <RestoreApplication name={name} backup={id} />),
         }}
       />
-      {newest !== undefined && <Empty command={aether`app restore ${name} --backup ${newest.id}`}>To restore one:</Empty>}
+      {newest !== undefined && <Empty command={aether`app restore ${name} --backup ${newest.id}`}>In a terminal:</Empty>}
     </Card>
   );
 }
@@ -51,10 +54,4 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
 function Restoring({ jobs }: { readonly jobs: SetsShown["restoring"] }) {
   if (jobs.some(({ endedAt }) => endedAt === null)) return <Callout tone="busy" text="A restore is under way." />;
   return <Callout tone="bad" text="The instances are stopped, because a restore has failed part-way. Restore again." />;
-}
-
-function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {
-  if (obstacle !== null) return obstacle.message;
-  const moment = oneMoment ? "one moment" : "several moments";
-  return madeFor === undefined ? moment : `${moment}, of the application ${madeFor}`;
 }

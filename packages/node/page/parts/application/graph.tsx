@@ -2,12 +2,13 @@
 import type { JobShown } from "@aether/core/internal/delivery/application/shapes";
 import type { ComponentChildren } from "preact";
 import { href } from "../../data/navigation.ts";
-import { layOut, shownState, type Application, type Cell } from "../../text/applications.ts";
+import { layOut, type Application, type Cell } from "../../text/applications.ts";
 import { toneOf } from "../../text/tones.ts";
 import { stateToRank } from "../applications.tsx";
 import { Card, Mark } from "../basics.tsx";
 import { Refusals } from "./refusals.tsx";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 /** No service has a capital letter in its name. */
 const visitors = "Visitors";
@@ -41,7 +42,7 @@ export function Graph({ application: { name: application, services } }: { readon
         </p>
       );
     const workload = job?.name ?? service!.sides[0]?.workload;
-    const tone = toneOf(job === undefined ? stateToRank({ state: shownState(service!) }) : jobRank(job));
+    const tone = toneOf(job === undefined ? stateToRank({ state: shownServiceState(service!) }) : jobRank(job));
     return (
       <a
         class={tone}

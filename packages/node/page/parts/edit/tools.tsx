@@ -65,7 +65,13 @@ export function WorkloadTools({ workload }: Slots["workload.tools"]) {
   );
 }
 
-function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workload: WorkloadShown }) {
+export function ScaleWorkload({
+  workload: { name, spec: shownSpec },
+  backTo,
+}: {
+  readonly workload: WorkloadShown;
+  readonly backTo?: number;
+}) {
   const declaring = (spec: WorkloadShown["spec"], count: string | undefined) => [
     { type: "DeclareWorkload", id: name, spec: { ...spec, replicas: Number(count ?? spec.replicas) } },
   ];
@@ -84,8 +90,7 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
   };
   return (
     <Action
-      id="scale"
-      label="Scale"
+      {...(backTo === undefined ? { id: "scale", label: "Scale" } : { label: "Scale back" })}
       command={({ count }) => aether`workload scale ${name} --instances ${count}`}
       method="PUT"
       path={apiPaths.workloads.declare(name)}
@@ -101,7 +106,7 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
             type="number"
             min={0}
             max={5_000}
-            value={shownSpec.replicas}
+            value={backTo ?? shownSpec.replicas}
             required
             hint="Until its file is applied again. An instance that ends keeps only its volumes."
           />
@@ -242,7 +247,7 @@ export function ServiceTools({ service: { name, total, previous, state: phase } 
   );
 }
 
-function ScaleService({ name, total }: { readonly name: string; readonly total: number }) {
+export function ScaleService({ name, total }: { readonly name: string; readonly total: number }) {
   const sizeOf = ({ count = String(total) }: Answers) => ({ total: Number(count), floor: Number(count), cause: "set by hand" });
   const scaling = (answers: Answers) => [{ type: "ScaleService", id: name, ...sizeOf(answers) }];
   const run = async (answers: Answers): Promise<void> => {
@@ -280,7 +285,7 @@ function ScaleService({ name, total }: { readonly name: string; readonly total: 
   );
 }
 
-function GoBack({ name, previous }: { readonly name: string; readonly previous: number }) {
+export function GoBack({ name, previous }: { readonly name: string; readonly previous: number }) {
   const reverting = ({ to }: Answers) => [{ type: "RevertService", id: name, to: Number(to ?? previous) }];
   const run = async (answers: Answers): Promise<void> => {
     const consent = await requireConsent(reverting(answers), answers);

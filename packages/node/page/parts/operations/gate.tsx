@@ -7,6 +7,7 @@ import { operationTones, steeringOf } from "../../text/operations.ts";
 import { counted, cut, sentenceCase } from "../../text/words.ts";
 import { Action, Field } from "../action.tsx";
 import { Callout, Command, Facts, Time } from "../basics.tsx";
+import { DrainWarnings } from "../drain-warnings.tsx";
 
 interface Props {
   readonly operation: OperationAnswer;
@@ -71,6 +72,7 @@ function Approve({ operation }: Props) {
           </li>
         ))}
       </ol>
+      {["rollout", "reboot"].includes(operation.kind) && <DrainWarnings nodes={targets.map(({ node }) => node)} />}
       <div class="card">
         <Plan operation={operation} />
       </div>

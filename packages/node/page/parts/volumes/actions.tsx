@@ -13,12 +13,13 @@ import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { withQuery } from "../../text/place.ts";
 import { snapshotNamePattern } from "../../text/volumes.ts";
-import { counted, durationText, sizeText } from "../../text/words.ts";
+import { counted, durationText, sentenceCase, sizeText } from "../../text/words.ts";
 import { Action } from "../action.tsx";
-import { Loaded } from "../basics.tsx";
+import { Loaded, Time } from "../basics.tsx";
 import { Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
 import { StakesOf } from "../stakes.tsx";
+import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 export interface VolumeProps {
   /** Undefined for one that is gone, and has only backups. */
@@ -113,6 +114,26 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
   );
 }
 
+export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
+  const { volume: id, undo } = catalog;
+  if (undo === undefined) return null;
+  return (
+    <Action
+      label="Undo"
+      question={`Give ${id} its earlier data back?`}
+      kind="danger"
+      command={aether`volume restore ${id} --undo`}
+      {...jobOf(id, () => undo.task)}
+      done="The restore has begun."
+    >
+      <p>
+        It gets what it held until <Time at={undo.at} exact />, and its users restart. {replacedText(catalog)}
+      </p>
+      <TypedName name={id} />
+    </Action>
+  );
+}
+
 export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
   if (restorePlan === undefined) return "All that was written since then is lost.";
   const { replaces, whyNotKept } = restorePlan;
@@ -120,7 +141,8 @@ export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
     whyNotKept === null
       ? "It is kept as a snapshot for a day, while there is room."
       : `It is not kept as a snapshot: ${whyNotKept}.`;
-  return `This replaces the present data (${replaces}). ${fate}`;
+  const whereabouts = restorePlan.staysOn === undefined ? fate : `It ${fateText(restorePlan)}.`;
+  return `This replaces the present data (${replaces}). ${whereabouts} ${sentenceCase(formatPlannedSecrets([restorePlan]))}`.trim();
 }
 
 function Migrate({ volume: { id, node } }: { readonly volume: VolumeShown }) {

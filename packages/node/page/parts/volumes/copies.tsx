@@ -163,7 +163,13 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
 }
 
 /** The request names the loss that was shown, so that the leader refuses a greater one. */
-const Promote = ({ id, replication }: { readonly id: string; readonly replication: NonNullable<VolumeShown["replication"]> }) => (
+export const Promote = ({
+  id,
+  replication,
+}: {
+  readonly id: string;
+  readonly replication: NonNullable<VolumeShown["replication"]>;
+}) => (
   <Action
     label="Promote"
     question={`Go on with the replica on ${replication.node}?`}

@@ -23,7 +23,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   // A join token outlives the session. It makes no person, expires, and is listed with its author.
   agentTokens: ["create", "revoke"],
   alerts: ["acknowledge", "silence", "unsilence"],
-  applicationBackups: ["create"],
+  applicationBackups: ["create", "restore"],
   applications: ["deploy", "scale", "revert", "remove"],
   artifacts: ["upload", "append", "remove"],
   backups: ["trigger", "push", "plan", "restore"],

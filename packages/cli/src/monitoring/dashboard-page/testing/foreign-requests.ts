@@ -20,6 +20,7 @@ export const foreignRequests = (rival: RivalThings): readonly (readonly [line: s
   ["DELETE /v1/artifacts/books@rival"],
   ["PUT /v1/applications/bank", { services: rival.services, tenant: "rival" }],
   ...post("/v1/applications/bank", "stop", "start", "restart", "backups"),
+  ["POST /v1/applications/bank/restore", { backup: "0123abcd" }],
   ...post("/v1/app-services/vault", "stop", "start", "restart"),
   ...post("/v1/workload-instances/ledger.0", "stop", "start", "restart"),
   ["PUT /v1/routings/vault/maintenance", { retryAfterMs: 60_000 }],

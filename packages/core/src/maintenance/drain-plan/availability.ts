@@ -1,7 +1,7 @@
-/** Says when a drain waits to protect a workload's availability. The rule is in core's `scheduling/plan/availability-budget.ts`. */
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
-import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
-import { tiesTo } from "./read.ts";
+/** Says when a drain waits to protect a workload's availability. The rule is in `scheduling/plan/availability-budget.ts`. */
+import type { InstanceShown, WorkloadShown } from "../../workloads/workload/shapes.ts";
+import { primaryRole } from "../../workloads/spec/roles.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
 
 /** Why this ready instance may not stop now. Undefined if it may. */
 export function explainHeldStop(instance: InstanceShown, workload: WorkloadShown): string | undefined {
@@ -36,3 +36,7 @@ export const limitText = ({ desired, spec: { service, maxUnavailable } }: Worklo
   service === undefined
     ? `max_unavailable is ${maxUnavailable}`
     : `its min_available or max_unavailable keeps ${desired - maxUnavailable} of ${desired} ready`;
+
+/** Whether the volume keeps its instance from running on any other node. */
+export const tiesTo = (node: string, volume: WorkloadShown["volumes"][number]): boolean =>
+  volume.node === node && !isShared(volume.driver) && volume.hasCurrentCopy !== true;

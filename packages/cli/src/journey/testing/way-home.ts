@@ -1,0 +1,84 @@
+/** An operator who has read no runbook, and types only the first remedy that `aether health` prints. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { argumentsOf } from "@aether/core/internal/kernel/remedy";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { expect, it } from "vitest";
+import { exit } from "../../base/terminal/failure.ts";
+import type { Operator } from "../../testing/operator.ts";
+
+/** A cluster of three members. The application `notes` has the row "/order", and a backup of it. */
+export interface Site {
+  readonly operator: Operator;
+  visit(url: string): Promise<string>;
+  /** Takes the member down in a way that needs no new machine. */
+  interrupt(node: string): Promise<void>;
+  /** Destroys the node's machine with its disk. */
+  destroy(node: string): Promise<void>;
+}
+
+const pollMs = 2_000;
+/** For so long a remedy may still be printed after it was followed. Then it counts as a circle. */
+const patienceMs = 90_000;
+const patiently = { timeout: patienceMs, interval: pollMs };
+
+export function itLeadsHome(siteOf: () => Site): void {
+  const nodeWithData = async () => (await siteOf().operator.json<VolumeShown>("volume", "show", "notes/web.0.data")).node;
+  const printed = async (...words: string[]) => (await siteOf().operator.run(...words)).stdout;
+  const nodeBeside = (node: string): string => (node === "n3" ? "n2" : "n3");
+
+  it("from a member that is down", async () => {
+    await siteOf().interrupt(nodeBeside(await nodeWithData()));
+    expect(await followFirstRemedies(siteOf())).toMatch(/^aether (cluster start|node power n\d on)$/);
+  });
+
+  it("from the death of the machine that has the data", async () => {
+    const node = await nodeWithData();
+    await siteOf().destroy(node);
+    // The operator begins when the alert arrives.
+    await expect.poll(() => printed("health"), patiently).toContain("the only copy");
+    expect(await followFirstRemedies(siteOf())).toMatch(new RegExp(`^aether node recover ${node}`));
+    await expect.poll(() => printed("cluster", "status"), patiently).toContain("3 of 3 voters answer");
+  });
+
+  it("from the loss of the quorum and of the data", async () => {
+    const node = await nodeWithData();
+    for (const lost of [node, nodeBeside(node)]) await siteOf().destroy(lost);
+    expect(await followFirstRemedies(siteOf())).toMatch(/^aether cluster recover/);
+  });
+}
+
+/** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. */
+export async function followFirstRemedies(site: Site): Promise<string> {
+  const followed: string[] = [];
+  let previous: string | undefined;
+  for (let lastStepAt = performance.now(); ; await sleep(pollMs)) {
+    const { stdout: health } = await site.operator.run("health");
+    const remedy = findFirstRemedy(health);
+    if (remedy === undefined && followed.length > 0 && (await isServed(site))) return followed.join("\n");
+    expect(performance.now() - lastStepAt, `no way on after [${followed.join("; ")}]:\n${health}`).toBeLessThan(patienceMs);
+    // A person needs a moment to read, so what is printed only once is not typed.
+    const isSteady = remedy === previous;
+    previous = remedy;
+    if (remedy === undefined || !isSteady || followed.includes(remedy)) continue;
+
+    expect(remedy).not.toMatch(/--confirm-volume|--force|--empty| remove /);
+    const { code, stdout, stderr } = await site.operator.run(...argumentsOf(remedy).slice(1), "--yes");
+    const transcript = `${health}\n$ ${remedy}\n${stderr}${stdout}`;
+    expect(code, transcript).toBe(exit.done);
+    followed.push(remedy);
+    lastStepAt = performance.now();
+  }
+}
+
+/** A command that only shows something changes nothing, as for the load of the computer that runs this test. */
+function findFirstRemedy(health: string): string | undefined {
+  const findings = health.split(/^(?=\S)/m);
+  const firstRemedies = findings.flatMap((finding) => /^ +.*: aether .*$/m.exec(finding)?.[0] ?? []);
+  return firstRemedies.find((line) => !/ to see |aether \w+ (?:list|status)$/.test(line))?.replace(/^.*: (?=aether )/, "");
+}
+
+async function isServed(site: Site): Promise<boolean> {
+  const urls = (await site.operator.run("ingress", "list")).stdout.match(/http:\S+/g) ?? [];
+  const answers = await Promise.all(urls.map((url) => site.visit(url).catch(() => "")));
+  return answers.includes("rows: /order");
+}

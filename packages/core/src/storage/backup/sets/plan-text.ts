@@ -1,0 +1,41 @@
+/** What a restore does to the present data, for the command and the dashboard. */
+import type { RestorePlan } from "../shapes.ts";
+import type { SetsShown } from "./shapes.ts";
+
+/** Each line ends with a line feed. */
+export function formatRestorePlan(volumes: SetsShown["volumes"]): string {
+  const lines = volumes.map(({ volume, restorePlan: plan }) => {
+    if (plan === undefined) return "";
+    return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
+  });
+  return lines.join("") + formatPlannedSecrets(volumes.map(({ restorePlan }) => restorePlan));
+}
+
+export function planUndo({ undo, volumes: planned, leftOut }: SetsShown): {
+  readonly volumes: readonly string[];
+  readonly plan: string;
+} {
+  const all = planned.map(({ volume }) => volume);
+  // A member of 0.7.0 names no volumes.
+  const volumes = undo?.volumes ?? all;
+  const unchanged = [...all, ...leftOut].filter((volume) => !volumes.includes(volume));
+  const warning =
+    unchanged.length === 0 ? "" : `warning: the undo does not change ${unchanged.join(", ")}, of which no earlier data is kept\n`;
+  const plan = formatRestorePlan(planned.filter(({ volume }) => volumes.includes(volume))) + warning;
+  return { volumes, plan };
+}
+
+/** What becomes of the data that a restore replaces. */
+export function fateText({ staysOn, whyNotKept }: RestorePlan): string {
+  if (staysOn !== undefined)
+    return `stays on ${staysOn}, which does not answer. If ${staysOn} returns before the swap, the restore ends; later, --undo brings it back`;
+  return whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
+}
+
+export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[]): string {
+  const paths = new Set(plans.flatMap((plan) => plan?.secrets ?? []));
+  return Array.from(
+    paths,
+    (path) => `the generated secret ${path} goes with the data; if its value changes, its users restart\n`,
+  ).join("");
+}

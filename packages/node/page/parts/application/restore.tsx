@@ -1,0 +1,67 @@
+/** The restore of all volumes of an application, and its undo. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { formatRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
+import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
+import { call, failure, request } from "../../data/api.ts";
+import { aether } from "../../text/command.ts";
+import { Callout, Time } from "../basics.tsx";
+import { TypedName } from "../guards.tsx";
+import { PlanLines, PlannedAction } from "../planned-action.tsx";
+
+interface Props {
+  readonly name: string;
+  /** Default: the newest that was made for this application. */
+  readonly backup?: string | undefined;
+  readonly undo?: boolean;
+}
+
+export function RestoreApplication(props: Props) {
+  const { name, backup, undo = false } = props;
+  const path = apiPaths.applicationBackups.restore(name);
+  return (
+    <PlannedAction
+      label={undo ? "Undo the restore" : "Restore"}
+      question={undo ? `Undo the restore of ${name}?` : `Restore ${name}?`}
+      command={aether`app restore ${name} --backup ${backup} --undo?${undo}`}
+      path={path}
+      read={() => readPlan(props)}
+      apply={({ source }) => request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }) } })}
+      done="The restore has begun."
+    >
+      {({ sets, source }) => (
+        <>
+          <p>
+            This replaces the data of {name} with {source.what} <Time at={source.at} exact />, and stops its instances meanwhile.
+          </p>
+          <PlanLines lines={(undo ? planUndo(sets).plan : formatRestorePlan(sets.volumes)).split("\n")} />
+          {!undo && sets.leftOut.length > 0 && (
+            <Callout tone="warn" text={`The restore does not change ${sets.leftOut.join(", ")}, which no [backup] covers.`} />
+          )}
+          <TypedName name={name} />
+        </>
+      )}
+    </PlannedAction>
+  );
+}
+
+async function readPlan({ name, backup, undo }: Props) {
+  const sets = await call<SetsShown>(apiPaths.applicationBackups.list(name));
+  const hint = aether`app backup list ${name} --refresh`;
+  if (undo === true) {
+    if (sets.undo === null) throw failure("the data that a restore has replaced is no longer there", hint);
+    return { sets, source: { ...sets.undo, what: "what it held until" } };
+  }
+  if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
+  const found = sets.backups.findLast(
+    ({ id, madeFor, missing }) => missing.length === 0 && (backup === undefined ? madeFor === undefined : id === backup),
+  );
+  if (found === undefined) throw failure(`no backup of ${name} is known`, hint);
+  if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
+  return { sets, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
+}
+
+export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {
+  if (obstacle !== null) return obstacle.message;
+  const moment = oneMoment ? "one moment" : "several moments";
+  return madeFor === undefined ? moment : `${moment}, of the application ${madeFor}`;
+}

@@ -1,0 +1,30 @@
+/** The instances that a drain would stop and leave down, as `aether node drain` names them. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { listWarnings, planSteps, type DrainReads } from "@aether/core/internal/maintenance/drain-plan/steps";
+import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { call } from "../data/api.ts";
+import { useOnce } from "../data/use-once.ts";
+import { counted } from "../text/words.ts";
+import { Callout, Loaded } from "./basics.tsx";
+
+/** Each node costs a round of bids. */
+const nodesMax = 20;
+
+const reads: DrainReads = {
+  instancesOn: async (node) => (await call<Pick<WorkloadShown, "instances">>(apiPaths.workloads.onNode(node))).instances,
+  workload: (name) => call(apiPaths.workloads.get(name)),
+  fit: (node) => call<DrainFit>(apiPaths.plans.drain(node)).catch(() => null),
+};
+
+export function DrainWarnings({ nodes }: { readonly nodes: readonly string[] }) {
+  const read = useOnce(() => planSteps(reads, nodes.slice(0, nodesMax)));
+  return (
+    <>
+      <Loaded read={read}>
+        {(steps) => listWarnings(steps).map((warning) => <Callout tone="warn" text={`In a drain, ${warning}.`} />)}
+      </Loaded>
+      {nodes.length > nodesMax && <p>The instances on {counted(nodes.length - nodesMax, "more node")} were not checked.</p>}
+    </>
+  );
+}

@@ -1,0 +1,74 @@
+/**
+ * The button for a remedy or an undo. It is derived from the command, so a new finding gets one without a change here. A command that needs
+ * the operator's own computer, such as one that logs in to hosts, has none. Nor has one whose route a session may not call.
+ */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { findHintedNames, type NameMatch } from "@aether/core/internal/workloads/names/words";
+import type { ComponentChildren } from "preact";
+import { href } from "../../data/navigation.ts";
+import { state } from "../../data/state.ts";
+import { useWorld } from "../../data/use-read.ts";
+import { isOffered } from "../../data/views.ts";
+import { withQuery, type Place } from "../../text/place.ts";
+import { findIn, pages, plainRequests, type Call, type OfferedRemedy, type PlainRequest } from "../../text/remedies.ts";
+import { RemedyAction } from "./line.tsx";
+import { dialogs } from "./dialogs.tsx";
+
+export function RemedyButton(remedy: OfferedRemedy) {
+  const { command } = remedy;
+  const dialog = findIn(dialogs, command);
+  const plain = findIn(plainRequests, command);
+  const page = findIn(pages, command);
+  const found = dialog ?? plain ?? page;
+  if (found === undefined) return null;
+  return (
+    <WithId key={command} command={command} call={found.call}>
+      {(call) => [
+        dialog && <dialog.entry.Button {...call} />,
+        plain && <Plain request={plain.entry} call={call} remedy={remedy} />,
+        page && <PageLink place={page.entry.place(call)} />,
+      ]}
+    </WithId>
+  );
+}
+
+interface WithIdProps {
+  readonly command: string;
+  readonly call: Call;
+  readonly children: (call: Call) => ComponentChildren;
+}
+
+/** Resolves a name such as `shop/db` as the command line does. An ambiguous one gets no button. */
+function WithId({ command, call, children }: WithIdProps) {
+  // Full names are passed over in hints, so the kind is found from the command without the application.
+  const kind = findHintedNames(command.replace(/\S+\//, ""))[0]?.kind;
+  const path = kind === undefined ? null : withQuery(apiPaths.names.resolve, { names: call.name, kind });
+  const { value } = useWorld<{ readonly names: readonly { readonly matches: readonly NameMatch[] }[] }>(path, []);
+  if (kind === undefined) return <>{children(call)}</>;
+  const [match, other] = value?.names[0]?.matches ?? [];
+  return match === undefined || other !== undefined ? null : <>{children({ ...call, id: match.id, name: match.fullName })}</>;
+}
+
+function Plain({
+  request,
+  call,
+  remedy,
+}: {
+  readonly request: PlainRequest;
+  readonly call: Call;
+  readonly remedy: OfferedRemedy;
+}) {
+  const { label, method = "POST", path, body } = request;
+  const asks = call.flags.has("reason") ? "because" : null;
+  return <RemedyAction remedy={remedy} action={{ label, method, path: path(call), asks }} body={() => body?.(call)} />;
+}
+
+function PageLink({ place }: { readonly place: Partial<Place> }) {
+  const { view = "", id = "" } = place;
+  if (!isOffered(view) || (view === state.place.view && id === state.place.id)) return null;
+  return (
+    <a class="button" href={href(place)}>
+      Open<span class="unseen"> {id || view}</span>
+    </a>
+  );
+}

@@ -1,0 +1,125 @@
+/** The remedies whose command has a plan, or must first read its subject. Most use the dialog of that subject's own page. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import type { FunctionComponent } from "preact";
+import { call, request } from "../../data/api.ts";
+import { useWorld } from "../../data/use-read.ts";
+import { aether } from "../../text/command.ts";
+import type { Call, Understood } from "../../text/remedies.ts";
+import { RestoreApplication } from "../application/restore.tsx";
+import { GoBack, ScaleService, ScaleWorkload } from "../edit/tools.tsx";
+import { PlanLines, PlannedAction } from "../planned-action.tsx";
+import { Changes, listEffects, type Plan } from "../restore-plan.tsx";
+import { consentToAll, StakesList } from "../stakes.tsx";
+import { Steering } from "../steering.tsx";
+import { Restore, UndoRestore } from "../volumes/actions.tsx";
+import { Promote } from "../volumes/copies.tsx";
+import { RecoverNode } from "./recover-node.tsx";
+import { state } from "../../data/state.ts";
+
+export const dialogs: Readonly<Record<string, Understood & { readonly Button: FunctionComponent<Call> }>> = {
+  "app cancel": { Button: (named) => <Steer {...named} verb="rollback" /> },
+  "app promote": { Button: (named) => <Steer {...named} verb="promote" /> },
+  "app resume": { Button: (named) => <Steer {...named} verb="resume" /> },
+  "app restore": { Button: RestoreAllVolumes, flags: ["backup", "undo"] },
+  "app rollback": { Button: RollBack, flags: ["to"] },
+  "app scale": { Button: Scale, flags: ["instances"] },
+  "backup restore": { Button: RestoreThing, flags: ["at-index", "only"] },
+  "node recover": { Button: ({ id }) => <RecoverNode node={id} /> },
+  "volume promote": { Button: PromoteVolume },
+  "volume restore": { Button: RestoreVolume, flags: ["undo"] },
+  "workload scale": { Button: ScaleAlone, flags: ["instances"] },
+};
+
+/** Undefined for a deployment, and for a whole application, whose name may be the id of another's service. */
+const useService = ({ id, name }: Call): ServiceShown | undefined =>
+  useWorld<ServiceShown>(name.includes("/") && !id.includes(".") ? apiPaths.applications.get(id) : null, [
+    "app-service",
+    "deployment",
+  ]).value;
+
+const useVolume = (id: string): VolumeShown | undefined =>
+  useWorld<VolumeShown>(apiPaths.workloads.volume(id), ["volume", "fence"]).value;
+
+/** Undefined where the command leaves the number to the person. */
+const numberIn = (text = ""): number | undefined => (/^\d+$/.test(text) ? Number(text) : undefined);
+
+function Steer({ verb, ...named }: Call & { readonly verb: "rollback" | "promote" | "resume" }) {
+  const service = useService(named);
+  const id = named.id.includes(".") ? named.id : service?.deployment?.id;
+  return id === undefined ? null : <Steering id={id} verbs={[verb]} />;
+}
+
+function RollBack(named: Call) {
+  const service = useService(named);
+  const to = numberIn(named.flags.get("to"));
+  if (service === undefined) return null;
+  const { deployment, previous } = service;
+  if (to === undefined && service.state === "deploying" && deployment !== null && deployment.state !== "draining")
+    return <Steering id={deployment.id} verbs={["rollback"]} />;
+  const release = to ?? previous;
+  return release === null ? null : <GoBack name={named.id} previous={release} />;
+}
+
+function Scale(named: Call) {
+  const service = useService(named);
+  return service && <ScaleService name={named.id} total={numberIn(named.flags.get("instances")) ?? service.total} />;
+}
+
+function ScaleAlone({ id, flags }: Call) {
+  const workload = useWorld<WorkloadShown>(apiPaths.workloads.get(id), ["workload"]).value;
+  return workload && <ScaleWorkload workload={workload} backTo={numberIn(flags.get("instances")) ?? workload.spec.replicas} />;
+}
+
+function RestoreAllVolumes({ name, flags }: Call) {
+  return name.includes("/") ? null : <RestoreApplication name={name} backup={flags.get("backup")} undo={flags.has("undo")} />;
+}
+
+function PromoteVolume({ id }: Call) {
+  const replication = useVolume(id)?.replication;
+  // The volume's own page has this button beside its replica.
+  if (state.place.view === "volumes") return null;
+  return replication && <Promote id={id} replication={replication} />;
+}
+
+function RestoreVolume({ id, flags }: Call) {
+  const volume = useVolume(id);
+  const catalog = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), ["volume-backup", "volume"]).value;
+  if (catalog === undefined) return null;
+  if (flags.has("undo")) return <UndoRestore catalog={catalog} />;
+  const newest = catalog.backups.at(-1);
+  return newest && <Restore volume={volume} catalog={catalog} source={`backup ${newest.id}`} />;
+}
+
+/** Takes one thing back to how it was at an entry of the log. */
+function RestoreThing({ flags }: Call) {
+  const atIndex = numberIn(flags.get("at-index"));
+  const thing = flags.get("only");
+  if (atIndex === undefined || thing === undefined) return null;
+  const body = { atIndex, only: [thing] };
+  const command = aether`backup restore --at-index ${atIndex} --only ${thing}`;
+  return (
+    <PlannedAction
+      label="Undo"
+      question={`Take ${thing} back to entry ${atIndex}?`}
+      command={command}
+      path={apiPaths.backups.restore}
+      read={() => call<Plan>(apiPaths.backups.plan, { method: "POST", body })}
+      apply={({ digest, stakes }) =>
+        request(apiPaths.backups.restore, { method: "POST", body: { ...body, plan: digest, ...consentToAll(stakes) } })
+      }
+      done={`${thing} is as it was.`}
+    >
+      {(plan) => (
+        <>
+          <Changes plan={plan} command={`${command} --dry-run`} />
+          <PlanLines lines={listEffects(plan)} />
+          <StakesList stakes={plan.stakes} />
+        </>
+      )}
+    </PlannedAction>
+  );
+}

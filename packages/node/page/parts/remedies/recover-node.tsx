@@ -1,0 +1,115 @@
+/** What `aether node recover` does. Each run plans from what is still on the node, so a tab that is closed halfway loses nothing. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { formatRecovery, isLostWith, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { call, failure, problemOf } from "../../data/api.ts";
+import { shown } from "../../data/state.ts";
+import { aether } from "../../text/command.ts";
+import type { Running } from "../action.tsx";
+import { TypedName } from "../guards.tsx";
+import { PlanLines, PlannedAction } from "../planned-action.tsx";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+
+export const RecoverNode = ({ node }: { readonly node: string }) => (
+  <PlannedAction
+    label="Recover"
+    question={`Bring the data of ${node} back on other nodes?`}
+    command={aether`node recover ${node}`}
+    path={apiPaths.fences.confirm(node)}
+    read={() => readPlan(node)}
+    apply={(plan, running) => recover(node, plan, running)}
+    done={`The volumes of ${node} are back, and their instances start.`}
+  >
+    {(plan) => (
+      <>
+        <p>This takes your word that the host of {node} is off, and stays off. Its instances start on other nodes.</p>
+        <PlanLines lines={plan.map((volume) => formatRecovery(volume, shown().now))} />
+        <TypedName name={node} />
+      </>
+    )}
+  </PlannedAction>
+);
+
+const readVolume = (id: string) => call<VolumeShown>(apiPaths.workloads.volume(id));
+const readCatalog = (id: string) => call<CatalogShown>(apiPaths.volumeBackups.get(id));
+const post = <T,>(path: string, body: object) => call<T>(path, { method: "POST", body });
+const pause = () => new Promise((resolve) => setTimeout(resolve, 1_000));
+
+function nullIfNotFound(error: unknown): null {
+  if (problemOf(error).reason === "not_found") return null;
+  throw error;
+}
+
+async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
+  const answering = shown().nodes.filter(
+    ([name, , , , health]) => name !== node && !["suspected", "lost", "fenced"].includes(health),
+  );
+  const answeringNodes = answering.map(([name]) => name);
+  const plan: VolumeRecovery[] = [];
+  for (const { volume: id } of (await call<Stakes>(apiPaths.stakes.node(node))).volumes) {
+    const volume = await readVolume(id);
+    if (!isLostWith(node, volume)) continue;
+    const workload = volume.workload
+      ? await call<WorkloadShown>(apiPaths.workloads.get(volume.workload)).catch(nullIfNotFound)
+      : null;
+    const hasReadyPeers =
+      workload?.spec.template.peers !== undefined && workload.instances.some((each) => each.ready && each.node !== node);
+    plan.push(planRecovery(volume, { backups: (await readCatalog(id)).backups, answeringNodes, hasReadyPeers }));
+  }
+  return plan;
+}
+
+/** An instance needs all its volumes on one node. So replicas go first, whose node is given, and the restores follow one by one. */
+async function recover(node: string, plan: readonly VolumeRecovery[], { report }: Running): Promise<void> {
+  const fence = await call<FenceShown>(apiPaths.fences.get(node));
+  if (fence.state !== "proven") await post(apiPaths.fences.confirm(node), { because: "its host is dead" });
+  const notBack: string[] = [];
+  const isRestore = ({ source }: VolumeRecovery): number => Number(source.kind === "backup");
+  for (const { volume, name, source } of plan.toSorted((one, other) => isRestore(one) - isRestore(other))) {
+    const reportWait = (why: string): void => report({ text: `${name}: ${why}. Keep this tab open.` });
+    try {
+      // A volume that has come back since the plan may have new writes.
+      if ((await readVolume(volume)).node !== node) continue;
+      await refuseReturnedNode(node);
+      if (source.kind === "replica") await promote(volume, source.node, reportWait);
+      if (source.kind === "backup") await restore(volume, source.backup, reportWait);
+      if (source.kind === "none") notBack.push(`${name}: ${source.why} (${source.command})`);
+    } catch (error) {
+      notBack.push(`${name}: ${problemOf(error).message}`);
+    }
+  }
+  if (notBack.length > 0) throw failure(`not all data is back: ${notBack.join("; ")}`, "see the pages of those volumes");
+}
+
+/** The consent was for a dead node. One that has returned may have data that is newer than the backup. */
+async function refuseReturnedNode(node: string): Promise<void> {
+  const { contact, state } = await call<FenceShown>(apiPaths.fences.get(node));
+  if (contact === "reachable" && state !== "proven") throw failure(`${node} answers, so its data is left as it is`, "");
+}
+
+async function promote(id: string, to: string, reportWait: (why: string) => void): Promise<void> {
+  const isPromoting = async (): Promise<boolean> => (await readVolume(id)).replication?.promoting === true;
+  // The person has accepted this copy. The estimate of what it lacks has grown since, until the fence.
+  if (!(await isPromoting())) await post(apiPaths.workloads.promoteVolume(id), { maxLossMs: Number.MAX_SAFE_INTEGER });
+  reportWait(`${to} unpacks and verifies its copy`);
+  while (await isPromoting()) await pause();
+  if ((await readVolume(id)).node !== to) throw failure(`${to} could not use its copy`, "");
+}
+
+/** The job of an interrupted run is followed, and not requested again. */
+async function restore(volume: string, backup: string, reportWait: (why: string) => void): Promise<void> {
+  const open = (await readCatalog(volume)).jobs.find(
+    ({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling,
+  );
+  const body = { task: { kind: "restore", from: volume, backup } };
+  const id = open?.id ?? (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), body)).answer.job;
+  for (; ; await pause()) {
+    const { state, endedAt, waiting, outcome } = await call<JobShown>(apiPaths.volumeBackups.job(id));
+    if (state === "succeeded") return;
+    if (endedAt !== null) throw failure(outcome.fault ?? `its restore has ended as ${state}`, "");
+    reportWait(waiting ?? "it is being restored");
+  }
+}
