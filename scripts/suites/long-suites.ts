@@ -36,6 +36,16 @@ export const longSuites: readonly Suite[] = [
     covers: ["docs", "scripts/manual"],
   },
   {
+    name: "losses",
+    about: "the production checklist, a dead node and a lost cluster, on this computer",
+    cost: "core",
+    process: ["packages/cli/src/journey/losses.process.test.ts"],
+    covers: [
+      ...domains("storage"),
+      ...["backup", "dead-node", "rebuild", "recovery-file"].map((name) => `packages/cli/src/cluster/${name}`),
+    ],
+  },
+  {
     name: "templates",
     about: "the blueprints of aether init, under writers that check every acknowledged write",
     cost: "core",

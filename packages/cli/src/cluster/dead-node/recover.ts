@@ -58,7 +58,7 @@ export const run = withBackups(async (session) => {
 
   const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${await describeServing(api)}`;
   printResult(call, shell, { node, dryRun: false, volumes, notBack, down, replaced: replaces }, words);
-  if (!replaces && row.member !== 0)
+  if (!replaces && row.member !== 0 && !row.left)
     shell.err(`note: the cluster lacks a member until ${node} returns, or: aether node replace ${node}\n`);
   requireAllBack(
     notBack,

@@ -14,17 +14,18 @@ require("http").createServer((request, response) => {
   response.end("rows: " + fs.readFileSync("data/rows"));
 }).listen(process.env.PORT, process.env.AETHER_HOST);`;
 
-/** `node` and `repository` are paths on the cluster's machines. */
-export async function deployNotes(operator: Operator, node: string, repository: string): Promise<void> {
+/** `node` and `repository` are paths on the cluster's machines. Without `repository` the application has no backup policy. */
+export async function deployNotes(operator: Operator, node: string, repository?: string): Promise<void> {
   const passwordFile = join(operator.folder, "password");
   writeFileSync(passwordFile, repositoryPassword);
-  await operator.succeed("secret", "set", "backup/password", `@${passwordFile}`);
+  if (repository !== undefined) await operator.succeed("secret", "set", "backup/password", `@${passwordFile}`);
+  const policy = `backup = { repository = "${repository}", password = "\${secrets:backup/password}" }`;
   const blueprint = join(operator.folder, "notes.toml");
   writeFileSync(
     blueprint,
     `name = "notes"
 deployment = { healthy_for = "0s", observe = "0s" }
-backup = { repository = "${repository}", password = "\${secrets:backup/password}" }
+${repository === undefined ? "" : policy}
 volumes = [{ name = "uploads", size = "8MiB" }]
 [[services]]
 name = "web"

@@ -1,0 +1,129 @@
+/** The default cluster on this computer goes through the production checklist, loses a node, and then everything. The tests build on each other. */
+import { execFileSync } from "node:child_process";
+import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
+import { exit } from "../base/terminal/failure.ts";
+import { Operator } from "../testing/operator.ts";
+import { followChecklist, recoveryFileOf } from "./testing/checklist.ts";
+import { deployNotes, patiently, repositoryPassword } from "./testing/lost-cluster.ts";
+
+const operator = new Operator("production", "");
+const at = (name: string): string => join(operator.folder, name);
+const rebuild = `cluster rebuild ${recoveryFileOf(operator)} --yes`;
+const tallyFile = `name = "tally"
+command = "test -e data/born || date +%N >data/born; exec sleep 3600"
+cpu = 0.05
+singleton = true
+volumes = [{ name = "data", path = "data", size = "1MiB", replicate_every = "10s" }]
+`;
+
+async function aether(line: string, code: number = exit.done): Promise<string> {
+  const ended = await operator.run(...line.split(" "));
+  expect(ended.code, ended.stdout + ended.stderr).toBe(code);
+  return ended.stdout + ended.stderr;
+}
+
+const readVolume = (id: string): Promise<VolumeShown> => operator.json("volume", "show", id);
+
+/** With a row, the visitor writes it. A dead node's entrance is still listed. */
+async function visit(row?: string): Promise<string> {
+  const { entrances } = await operator.json<{ entrances: { settings: { address: string; httpPort: number } }[] }>(
+    "ingress",
+    "list",
+  );
+  for (const { settings } of entrances) {
+    const options = { method: row === undefined ? "GET" : "POST" };
+    const response = await fetch(`http://${settings.address}:${settings.httpPort}/${row ?? ""}`, options).catch(() => null);
+    if (response !== null) return response.text();
+  }
+  return "no entrance answers";
+}
+
+describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 }, () => {
+  let remote: GitServer;
+  let born = "";
+  let dead = "";
+
+  beforeAll(async () => {
+    operator.env["TMPDIR"] = operator.folder;
+    execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", at("backup.git")]);
+    remote = await serveGit(operator.folder, { user: "git", token: "t0ken", tls: true });
+    writeFileSync(at("ca.pem"), remote.ca);
+    makeQuickRepository(at("volumes"), repositoryPassword);
+    rmSync(operator.file);
+    await aether(`cluster init ${operator.file} --name production`);
+    await aether(`cluster bootstrap ${operator.file}`);
+    await deployNotes(operator, process.execPath);
+    dead = (await readVolume("web.0.data")).node;
+    writeFileSync(at("tally.toml"), `${tallyFile}constraints = { nodes = ["${dead}"] }`);
+    await aether(`run ${at("tally.toml")}`);
+    writeFileSync(at("tally.toml"), tallyFile);
+    await aether(`run ${at("tally.toml")}`);
+    await aether(`artifact upload ${at("tally.toml")} --name notes --version 1`);
+    await aether("node label n2 disk=fast");
+    born = await aether("exec tally -- cat data/born");
+    expect(await visit("first")).toBe("rows: /first");
+  }, 300_000);
+  afterAll(() => operator.dispose().then(() => remote.close()));
+
+  it("has all volumes backed up and drilled after five commands", async () => {
+    const backup = `remote = "${remote.url}backup.git"\nremote_token = "\${secrets:backup/token}"\nremote_ca = "${at("ca.pem")}"`;
+    const env = {
+      AETHER_SECRET_BACKUP_TOKEN: "t0ken",
+      AETHER_SECRET_ALERTS_SLACK: remote.url,
+      AETHER_SECRET_ALERTS_PING: remote.url,
+    };
+    expect(await followChecklist(operator, { backup, repository: at("volumes"), env })).toMatch(
+      /ok: .* and 3 volumes .*; recorded/,
+    );
+    expect(readdirSync(at("volumes/snapshots"))).toHaveLength(3);
+    expect(readdirSync(operator.folder).filter((name) => name.startsWith("aether-drill-"))).toEqual([]);
+    expect(await aether("secret list")).toContain("alerts/ping");
+  });
+
+  it("fails its drill when the volumes' repository is gone", async () => {
+    renameSync(at("volumes"), at("moved"));
+    const printed = await aether(`backup drill --recovery-file ${recoveryFileOf(operator)}`, exit.failed).finally(() =>
+      renameSync(at("moved"), at("volumes")),
+    );
+    expect(printed).toMatch(/FAILED: .*notes\/uploads: there is no repository/);
+  });
+
+  it("is neither recovered nor rebuilt while it answers", async () => {
+    await aether(`node recover ${dead} --yes --timeout 1s`, exit.rejected);
+    expect(await aether(rebuild, exit.rejected)).toContain("is not lost");
+  });
+
+  it("serves again after one command when a node is dead", async () => {
+    await expect.poll(() => aether(`node recover ${dead} --dry-run`), patiently).toContain("tally.0.data: from its replica");
+    await operator.killNode(dead);
+    expect(await aether(`node recover ${dead} --yes`)).toContain(`3 of 3 volumes of ${dead} are back, and all serves`);
+    expect(await visit("second")).toBe("rows: /first/second");
+    expect(await aether("exec tally -- cat data/born")).toBe(born);
+    await aether(`node recover ${dead} --yes`);
+    expect(await visit()).toBe("rows: /first/second");
+  });
+
+  it("is rebuilt from the recovery file, also if the command is killed, and restores nothing twice", async () => {
+    await aether("app backup create notes");
+    for (const node of ["n1", "n2", "n3"]) if (node !== dead) await operator.killNode(node);
+    const killed = operator.begin(rebuild.split(" "));
+    await killed.sees("tally.0.data: from backup");
+    killed.process.kill("SIGKILL");
+    await expect.poll(() => visit(), patiently).toBe("rows: /first/second");
+    await visit("third");
+
+    expect(await aether(rebuild)).toContain("and all serves");
+    expect(await visit()).toBe("rows: /first/second/third");
+    expect(await aether("exec tally -- cat data/born")).toBe(born);
+    expect(await aether("alert receiver list")).not.toContain("restored");
+    expect(await aether("node show n2")).toContain("disk=fast");
+    await aether("backup create");
+    await aether("backup push --force");
+  });
+});

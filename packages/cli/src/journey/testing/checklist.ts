@@ -1,0 +1,38 @@
+/** Goes through docs/guides/cluster/production.md, with the page's own commands. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import type { Operator } from "../../testing/operator.ts";
+import { repositoryPassword } from "./lost-cluster.ts";
+
+interface OffSite {
+  /** The lines of `[backup]`, and the repository of `[volume_backup]`. */
+  readonly backup: string;
+  readonly repository: string;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export const recoveryFileOf = ({ folder }: Operator): string => join(folder, "production.recovery");
+
+/** Resolves with what the last command, the drill, prints. Only the passphrase stays in the operator's environment. */
+export async function followChecklist(operator: Operator, { backup, repository, env }: OffSite): Promise<string> {
+  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/guides/cluster/production.md"), "utf8");
+  const lines = page.match(/^aether .*/gm) ?? [];
+  expect(lines).toHaveLength(5);
+  const policy = `repository = "${repository}"\npassword = "\${secrets:backup/password}"\nschedule = "30 2 29 2 *"`;
+  const edited = readFileSync(operator.file, "utf8")
+    .replace(/^\[backup\]$/m, (header) => `${header}\n${backup}`)
+    .replace(/^\[volume_backup\]$/m, (header) => `${header}\n${policy}`);
+  writeFileSync(operator.file, edited);
+  operator.env["AETHER_RECOVERY_PASSPHRASE"] = "five words that nobody guesses";
+  const secrets = { AETHER_SECRET_BACKUP_PASSWORD: repositoryPassword, ...env };
+  let printed = "";
+  for (const line of lines) {
+    const words = line.replaceAll("'", "").split(" ").slice(1);
+    const { code, stdout, stderr } = await operator.begin([...words, "--yes"], secrets, operator.folder).ended;
+    expect.soft(code, `${line}\n${stdout}${stderr}`).toBe(0);
+    expect.soft(stderr, line).not.toContain("has no backup");
+    printed = stdout;
+  }
+  return printed;
+}
