@@ -28,6 +28,8 @@ export interface Tie {
   readonly isOwn?: true;
   /** The subject needs it, so that its own dependencies count too. */
   readonly isNeeded?: boolean;
+  /** It has a route on one of the subject's hosts. */
+  readonly sharesHost?: boolean;
   /** The way from the subject, such as "it uses shop/db". */
   readonly way?: string | undefined;
 }
@@ -53,17 +55,23 @@ export function findDependencies(things: readonly string[], inquiry: Inquiry): D
     if (topic.startsWith("volume/") && world.get(volumes, id) !== undefined)
       queue.push(...workloadsOfVolume(world, id).map((user) => ({ id: user, closeness: 1, isNeeded: false })));
   }
+  const ownHosts = new Array<string>();
   const visited = new Set<string>();
   for (let step = queue.shift(); step !== undefined && visited.size < workMax; step = queue.shift()) {
     const id = serviceIdOf(world, step.id);
     if (visited.has(id) || !isOwn(world, caller, id)) continue;
     visited.add(id);
-    for (const [topic, since] of listTopics(id, inquiry)) if (!found.has(topic)) found.set(topic, { ...step, since });
+    if (step.isOwn === true) ownHosts.push(...hostsOf(id, inquiry));
+    const sharesHost = hostsOf(id, inquiry).some((host) => ownHosts.includes(host));
+    for (const [topic, since] of listTopics(id, inquiry)) if (!found.has(topic)) found.set(topic, { ...step, since, sharesHost });
     for (const workload of step.isNeeded ? workloadsOf(world, id) : []) queue.push(...listSteps(workload, step, inquiry));
     queue.sort((a, b) => b.closeness - a.closeness);
   }
   return found;
 }
+
+const hostsOf = (service: string, { world }: Inquiry): readonly string[] =>
+  (world.get(routings, service)?.row.routing.routes ?? []).filter(isHttp).map(({ host }) => host);
 
 /** The topics of one service or workload, each with the index from which it counts. */
 function listTopics(id: string, inquiry: Inquiry): ReadonlyMap<string, number> {
@@ -93,7 +101,8 @@ function listTopics(id: string, inquiry: Inquiry): ReadonlyMap<string, number> {
   return topics;
 }
 
-function listSteps({ id, row: { spec } }: Workload, from: Step, { world }: Inquiry): readonly Step[] {
+function listSteps({ id, row: { spec } }: Workload, from: Step, inquiry: Inquiry): readonly Step[] {
+  const { world } = inquiry;
   const nameOf = (other: string): string => fullNameOf(world, serviceIdOf(world, other));
   const through = (other: string, verb: string): Step => ({
     id: other,
@@ -127,11 +136,10 @@ function listSteps({ id, row: { spec } }: Workload, from: Step, { world }: Inqui
   if (from.isOwn !== true) return steps;
   // The services of an application reach each other without `uses`.
   const siblings = scopedNamesIn(world, applicationOfSpec(world, spec) ?? "");
-  const routes = world.get(routings, owner)?.row.routing.routes.filter(isHttp) ?? [];
   return [
     ...steps,
     ...siblings.map((other) => beside(other.id, closeness.application)),
-    ...routes.flatMap(({ host }) =>
+    ...hostsOf(owner, inquiry).flatMap((host) =>
       world.by(routings, "host", host).map((other) => beside(other.id, closeness.host, `both serve ${host}`)),
     ),
   ];

@@ -100,6 +100,8 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
   const isNamed = names(onset, explanation, keys);
   if (from > onset.at || (isFirst === true && tie.isNeeded === true)) return undefined;
   if (tie.isOwn === true && !isNamed && isCleared(happening, logged, onset)) return undefined;
+  const isOnlyOfRoutes = keys !== undefined && keys.length > 0 && keys.every(({ key }) => key.startsWith("routes"));
+  if (isOnlyOfRoutes && tie.isOwn !== true && tie.sharesHost !== true) return undefined;
   const workedMs = Math.max(0, onset.workedUntil - until);
   // Nobody may have tried the subject for a while. That time counts too, but less, and only up to a point.
   const untriedMs = Math.min(lookBackMs, Math.max(0, onset.at - Math.max(until, onset.workedUntil)));

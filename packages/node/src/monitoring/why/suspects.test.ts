@@ -91,6 +91,14 @@ it("blames neither a release that has served, nor one that came after the failur
   expect(await site.ask("web")).toMatchObject({ cause: "unknown", undo: null, note: expect.stringContaining("outside service") });
 });
 
+it("does not suspect a change of another service's routes on another host", async () => {
+  const both = (path: string) => serviceText(1) + serviceText(1, "", "0", "wiki").replace('.com" }', `.com", path = "${path}" }`);
+  const site = await serving(both("/a"));
+  await site.deploy(both("/b"));
+  await site.fail("web-r1", exited(1));
+  expect((await site.ask("web")).cause).toBe("unknown");
+});
+
 it("takes a changed variable for proven only if the program names it, and names an outside service that the program prints", async () => {
   const site = new WhySite();
   const run = (MODE: string) => site.run("web", {}, { environment: { MODE, PAY: "https://me:hunter2@pay.example.com/v1" } });
