@@ -161,8 +161,9 @@ async function conclude(
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
     const workload = service === null ? null : await orNull(readWorkload(connection.api, one.workload));
     const ports = workload === null ? [] : publishedPortLines(workload);
+    // Scripts take the address from the last line.
     shell.out(
-      [stateLine(one), nextText(one) ?? [], service?.addresses ?? [], ports]
+      [stateLine(one), nextText(one) ?? [], ports, service?.addresses ?? []]
         .flat()
         .map((line) => `${line}\n`)
         .join(""),
