@@ -37,7 +37,7 @@ describe("completion in bash", () => {
     expect(tab("aether ")).toEqual(expect.arrayContaining(["cluster", "node", "setting", "events", "version"]));
     expect(tab("aether ")).not.toContain("__complete");
     expect(tab("aether ")).not.toContain("settings");
-    expect(tab("aether volume backup ")).toEqual(["create", "list", "show"]);
+    expect(tab("aether volume backup ")).toEqual(["create", "list", "show", "verify"]);
     expect(tab("aether dashboard session ")).toEqual(["list", "revoke"]);
     expect(tab("aether cluster st")).toEqual(["status", "start", "stop"]);
     expect(tab("aether agent token ")).toEqual(["create", "list", "revoke"]);
