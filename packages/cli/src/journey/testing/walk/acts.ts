@@ -275,6 +275,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     },
     application: { when: (application) => isDeployed(application) && application.backups.length > 0, run: verifyApplication },
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
+    export: { when: always, run: operator.compareExport },
+    disk: { when: isDeployed, run: operator.findDatabaseOnDisk },
     ...plantedFaults,
   },
   migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },

@@ -144,3 +144,17 @@ export async function killLeader({ site, nodes }: Scene): Promise<void> {
   await nodes.bringBack();
   await site.terminal.run({ line: "cluster start" });
 }
+
+export async function compareExport({ site: { terminal }, nodes }: Scene): Promise<void> {
+  await nodes.bringBack();
+  const file = terminal.writeFile("exported.toml", (await terminal.read("cluster export")).stdout);
+  const { stdout, stderr } = await terminal.read(`cluster apply ${file} --dry-run`);
+  if (!(stdout + stderr).includes("has all that")) throw new Fault("the exported file differs from the cluster", stdout + stderr);
+}
+
+export async function findDatabaseOnDisk({ site, nodes, before }: Scene): Promise<void> {
+  await nodes.bringBack();
+  const { id, node } = (await nodes.listVolumes()).find(({ fullName }) => fullName === volumeOf(before, "postgres"))!;
+  const { stdout, stderr } = await site.terminal.read(`node disk ${node} -o json`);
+  if (!stdout.includes(JSON.stringify(id))) throw new Fault("the view of a node's disk lacks a volume", stdout + stderr);
+}
