@@ -32,13 +32,14 @@ export async function startAether(
   program: string,
   nodeArguments: NodeArguments = () => [],
   signs = false,
+  historyKeep = keepDefault,
 ): Promise<AetherCluster> {
   const harness = await makeClusterHarness({
     size: 3,
     raft,
     signs,
     program,
-    historyKeep: keepDefault,
+    historyKeep,
     nodeArguments: (member) => nodeArguments(member - 1),
   });
   try {

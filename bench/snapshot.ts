@@ -13,7 +13,7 @@ import { quantile } from "./statistics.ts";
 /** 1,500 writes a second through three members. */
 const everyMs = 2;
 const windowMs = { full: 15_000, quick: 3_000 };
-/** Between two looks at whether the log still reaches back: 100,000 entries are kept, and some more until a snapshot is made. */
+/** Between two looks at whether the log still reaches back: 90,000 entries are kept, and some more until a snapshot is made. */
 const behindEvents = 50_000;
 /** A snapshot is due after two entries a row, and making one takes its time while the machine is busy. */
 const behindMax = 40;

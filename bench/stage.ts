@@ -63,8 +63,13 @@ export class Stage {
     if (there !== undefined) return there;
     const made: NamedCluster[] = [];
     const builds = scene === "small" ? this.options.builds : this.options.builds.slice(0, 1);
+    // A member needs a snapshot only once the log is compacted, and with the default number the log keeps 90 days.
+    const historyKeep = scene === "wide" ? 90_000 : undefined;
     for (const { name, program } of builds)
-      made.push({ name, cluster: await this.aether(scene === "small" ? program : roomyBuild(program)) });
+      made.push({
+        name,
+        cluster: await this.aether(scene === "small" ? program : roomyBuild(program), undefined, false, historyKeep),
+      });
     if (scene !== "wide" && this.#withEtcd) made.push({ name: "etcd", cluster: await this.#etcd() });
     const sides: SceneSide[] = [];
     for (const side of made) {
@@ -97,9 +102,10 @@ export class Stage {
     program = this.options.builds[0]?.program ?? "",
     nodeArguments?: NodeArguments,
     signs = false,
+    historyKeep?: number,
   ): Promise<AetherCluster> {
     report(`starting three members of ${program}`);
-    return this.watch(await startAether(program, nodeArguments, signs));
+    return this.watch(await startAether(program, nodeArguments, signs, historyKeep));
   }
 
   async #etcd(): Promise<BenchCluster> {

@@ -67,7 +67,7 @@ export async function openMember(
     raft: (store) => settings.startRaft(store.world),
     boot: verdict.boot,
     keepEntries: () => settings.settings.history.keep,
-    retention: logRetention,
+    retention: logRetention(() => settings.settings.history.keep),
     now: d.clock.now,
     makeTransport: (store) => makeTransport(d, store, snapshots, member),
     addressOf: (store, id) => d.dialAddressOf(store, id),

@@ -105,7 +105,7 @@ export function memberAnswer(d: Aetherd) {
     certificate: { until: d.tls.until, fault: d.tls.fault },
     unreached: unreachedBy(d, store),
     ...describeAgents(d),
-    ...(d.phase.p === "running" && { history: describeHistory(d.phase.services.member) }),
+    ...(d.phase.p === "running" && { history: describeHistory(d.phase.services.member, d.settings.settings.history.keep) }),
     index: store?.applied ?? 0,
   };
 }

@@ -108,7 +108,6 @@ export async function makeClusterHarness(o: ClusterHarnessOptions): Promise<Clus
   const secret = randomBytes(16).toString("hex");
   const ca = await deriveCa(secret, name);
   const raft = o.raft ?? { tickMs: 25, electionTicks: 20, heartbeatTicks: 2 };
-  const history = { keep: o.historyKeep ?? 10_000 };
   const nodes: TestNode[] = [];
   const clients: TestClient[] = [];
   const program = o.program ?? builtDaemon;
@@ -155,7 +154,7 @@ export async function makeClusterHarness(o: ClusterHarnessOptions): Promise<Clus
       routes: await routesOf(node),
       tls: { ca: pem("ca"), certificate: pem("certificate"), key: pem("key") },
       raft,
-      history,
+      history: { keep: o.historyKeep ?? 10_000 },
       backup: { enabled: false, ...o.backup },
     };
     writeFileSync(node.configFile, JSON.stringify(config, null, 2));
@@ -196,8 +195,7 @@ export async function makeClusterHarness(o: ClusterHarnessOptions): Promise<Clus
       clients.push(client);
       return client;
     },
-    // Unless the log has the number too, the members keep their entries by age, and compact nothing.
-    form: () => formCluster(h, { history }),
+    form: () => formCluster(h),
     logOf: (node) => readFileSync(node.logFile, "utf8"),
     dispose: async (how = { keep: false }) => {
       for (const client of clients) client.close();
@@ -228,7 +226,7 @@ function launch(node: TestNode, program: readonly string[], env: Readonly<Record
   });
 }
 
-async function formCluster(h: ClusterHarness, configuration: object): Promise<void> {
+async function formCluster(h: ClusterHarness): Promise<void> {
   const operator = await h.client("operator");
   for (const node of h.nodes) h.start(node);
   const members = h.nodes.map(({ name, member, address }) => ({ name, member, address }));
@@ -248,7 +246,7 @@ async function formCluster(h: ClusterHarness, configuration: object): Promise<vo
   const command = { type: "InitialiseCluster", id: h.name, clusterId: h.clusterId, size: h.nodes.length, provider: "local" };
   await eventually("the cluster is initialised", 20_000, async () => {
     const first = h.nodes[0]?.address ?? "";
-    const done = await operator.ask("POST", first, "/v1/commands", { ...command, configuration, members });
+    const done = await operator.ask("POST", first, "/v1/commands", { ...command, configuration: {}, members });
     if (done.status >= 400 && done.status < 500) throw new Error(`InitialiseCluster: ${JSON.stringify(done.body)}`);
     return done.status === 200 ? true : undefined;
   });

@@ -16,10 +16,11 @@ export interface Retention {
   readonly bytesMax?: number;
 }
 
-export function historyRetentionOf(world: World): Retention {
+/** `memberKeep` is `keep` of the member's own file, which counts where the cluster's configuration has none. */
+export function historyRetentionOf(world: World, memberKeep = keepDefault): Retention {
   const { history = {}, hasDefaults } = readSections(world);
   // Whoever has chosen a number of entries gets that number.
-  const hasDefaultAge = hasDefaults && (history.keep ?? keepDefault) === keepDefault;
+  const hasDefaultAge = hasDefaults && (history.keep ?? memberKeep) === keepDefault;
   return parseRetention(hasDefaultAge || history.age !== undefined ? { ...retentionDefaults.history, ...history } : history);
 }
 

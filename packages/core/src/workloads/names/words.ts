@@ -48,7 +48,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "workload (?:(?:snapshot|backup) [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|backup|auction)[a-z]+)",
   ].join("|"),
   app: [
-    "import data|ingress maintenance o(?:n|ff)|app deployment show|app backup [a-z]+|app (?!deployment|access|backup)[a-z]+",
+    "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?:backup|snapshot) [a-z]+|app (?!deployment|access|backup|snapshot)[a-z]+",
     "deploy (?:status|promote|rollback|resume|pause|complete)",
   ].join("|"),
   volume: "site replicate|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",

@@ -3,10 +3,16 @@ import { clusterId, firstMembers } from "@aether/core/internal/testing/rules-ben
 import type { Command } from "@aether/core/internal/kernel/command";
 import { OneMember, operator } from "@aether/store/internal/events/testing/one-member";
 import { expect, it, onTestFinished } from "vitest";
+import { keepDefault } from "@aether/core/internal/config/raft-timing";
 import { logRetention } from "./retention.ts";
 
 it("a new cluster keeps the entries of 90 days, however many they are", async () => {
-  const member = await OneMember.start({ registry, keepEntries: 2, snapshotEveryEntries: 20, retention: logRetention });
+  const member = await OneMember.start({
+    registry,
+    keepEntries: 2,
+    snapshotEveryEntries: 20,
+    retention: logRetention(() => keepDefault),
+  });
   onTestFinished(() => member.end());
   member.lead();
   const submit = (command: Command) =>

@@ -10,24 +10,24 @@ import { firstAfter, readEntryTime } from "./times.ts";
 /** Raft's own entries have no time. There are never many in a row. */
 const untimedMax = 64;
 
-export const logRetention: LogRetention = {
+export const logRetention = (keepEntries: () => number): LogRetention => ({
   async oldestWanted(store) {
-    const { ageMs } = historyRetentionOf(store.world);
+    const { ageMs } = historyRetentionOf(store.world, keepEntries());
     if (ageMs === undefined) return store.applied + 1;
     const { first } = store.stats();
     const wanted = await firstAfter(store, store.moment().at - ageMs, first, store.applied);
     // A log begins with entries that have no time. Without them it could no longer be replayed from the empty world.
     return (await readEntryTime(store, wanted - 1)) === 0 ? first : wanted;
   },
-  bytesMax: (store) => historyRetentionOf(store.world).bytesMax,
-};
+  bytesMax: (store) => historyRetentionOf(store.world, keepEntries()).bytesMax,
+});
 
 /** A member's status must not wait for its disk, so the time is read once after each compaction. */
 const oldestTimes = new WeakMap<LogView, { readonly first: number; readonly at: number }>();
 
-export function describeHistory({ store, storage }: Pick<RunningMember, "store" | "storage">) {
+export function describeHistory({ store, storage }: Pick<RunningMember, "store" | "storage">, keepEntries: number) {
   const since = readOldestTime(storage.view, store.applied) ?? store.moment().at;
-  return { since, bytes: storage.stats().bytes, ...historyRetentionOf(store.world) };
+  return { since, bytes: storage.stats().bytes, ...historyRetentionOf(store.world, keepEntries) };
 }
 
 function readOldestTime(log: LogView, applied: number): number | undefined {
