@@ -116,6 +116,7 @@ describe("the list is passed by", () => {
     expect(asked["ConfigureCluster"]).toEqual([
       "guardNetworkSettings",
       "guardVisitorAddresses",
+      "guardDefaultBackups",
       ...ofEachStep,
       "guardOwners",
       "guardData",

@@ -3,6 +3,7 @@ import { ConfigureCluster } from "./cluster/cluster/commands.ts";
 import { SettleGeneration } from "./cluster/generation/commands.ts";
 import { ApplyRestore } from "./cluster/restoration/commands.ts";
 import { guardVisitorAddresses } from "./delivery/application/balancer-guard.ts";
+import { guardDefaultBackups } from "./storage/backup/default-policy-guard.ts";
 import { OpenEntrance } from "./delivery/ingress/commands.ts";
 import { SetRouting } from "./delivery/routing/commands.ts";
 import { guardAdminActs } from "./identity/admin/guard.ts";
@@ -26,6 +27,7 @@ export const guards: readonly Guard[] = [
   { check: guardRoutedPorts, covers: only(SetRouting) },
   { check: guardNetworkSettings, covers: only(ConfigureCluster) },
   { check: guardVisitorAddresses, covers: only(ConfigureCluster) },
+  { check: guardDefaultBackups, covers: only(ConfigureCluster) },
 
   // Does the site allow it? These bind admins too, so nobody is sent to an admin in vain. The profile may amend an operation's policy.
   { check: guardSiteProfile, covers: (rule) => peoplesCommands(rule) || rule.type === AdvanceRollout.type },

@@ -82,5 +82,13 @@ describe("the default backup policy", () => {
     [{ max_pause: "2h" }, "max_pause"],
   ])("is refused with %o", (keys, wrongKey) => {
     expect(parseDefaultPolicy({ volume_backup: { ...section, ...keys } }).faults[0]?.path).toEqual(["volume_backup", wrongKey]);
+    const market = new Market("a1");
+    const cluster = theCluster(market.world)!;
+    const configuration = {
+      cluster: { name: cluster.id },
+      cloud: { provider: cluster.row.provider },
+      volume_backup: { ...section, ...keys },
+    };
+    expect(refusal(market, "ConfigureCluster", cluster.id, { configuration, replaces: 0 })).toContain("[volume_backup]: ");
   });
 });
