@@ -1,4 +1,5 @@
 /** Warns of instances that would find no node, and of nodes that cannot make their backups. */
+import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import type { Fit } from "@aether/core/internal/sources/apply/shapes";
 import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
@@ -25,9 +26,16 @@ export async function listBackupWarnings(
   object: DeclaredObject,
   specs: readonly WorkloadSpec[],
 ): Promise<readonly string[]> {
-  // The cluster's default policy may cover any volume.
-  if (specs.every(({ template }) => template.volumes.length === 0)) return [];
+  if (!(await mayBeBackedUp(api, specs))) return [];
   return (await readFit(api, object, specs)).warnings ?? [];
+}
+
+/** A plan asks every node for a bid, and waits for the slow ones. Reading the configuration costs much less. */
+async function mayBeBackedUp(api: Api, specs: readonly WorkloadSpec[]): Promise<boolean> {
+  if (specs.some(({ backup }) => backup?.repository !== undefined)) return true;
+  if (specs.every(({ template }) => template.volumes.length === 0)) return false;
+  const cluster = await orNull(clientOf(api).cluster.get());
+  return cluster?.configuration == null || volumeBackupIn(cluster.configuration)?.repository !== undefined;
 }
 
 export const listWaiting = async (api: Api, object: DeclaredObject, specs: readonly WorkloadSpec[]): Promise<Fit["waiting"]> =>
