@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { toHost } from "@aether/core/internal/config/hosts-settings";
-import { planAddressChanges } from "./address-change.ts";
+import { planAddressChanges, planRestarts } from "./address-change.ts";
 
 const entries = [
   { address: "192.0.2.11", login: "admin@192.0.2.11" },
@@ -30,4 +30,18 @@ it.each([
   [["nat=a", "nat=b"], "named twice"],
 ])("%j is refused", (pairs, message) => {
   expect(() => plan(...pairs)).toThrow(message);
+});
+
+it.each([
+  [
+    ["n1", "n2", "n3"],
+    [["n1"], ["n2"], ["n3"]],
+  ],
+  [
+    ["n1", "n2"],
+    [["n3"], ["n1"], ["n2"]],
+  ],
+  [[], [["n1", "n2", "n3"]]],
+])("the healthy members %j restart last, and one at a time", (healthy, turns) => {
+  expect(planRestarts(["n1", "n2", "n3"], healthy)).toEqual(turns);
 });

@@ -75,3 +75,10 @@ function moveLogin(login: string, from: string, to: string): string {
   const sshAddress = withPort(place, 22) ?? "";
   return hostPart(sshAddress) === from ? prefix + completeAddress(to, sshAddress) : login;
 }
+
+/** The other nodes restart first and together, because the quorum may need them all. Then each healthy member has a turn of its own. */
+export function planRestarts(nodes: readonly string[], healthyMembers: readonly string[]): readonly (readonly string[])[] {
+  const others = nodes.filter((node) => !healthyMembers.includes(node));
+  const turns = nodes.filter((node) => healthyMembers.includes(node)).map((node) => [node]);
+  return others.length === 0 ? turns : [others, ...turns];
+}

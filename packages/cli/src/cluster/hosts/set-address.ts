@@ -16,7 +16,7 @@ import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { resolveContext } from "../../base/context/connection.ts";
+import { resolveContext, type Connection } from "../../base/context/connection.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -31,9 +31,9 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { connectByJournal, saveEndpoints } from "../journal/endpoints.ts";
-import { findAnsweringMember, readLogFacts } from "../journal/log-facts.ts";
+import { findAnsweringMember, readLogFacts, type LogFacts } from "../journal/log-facts.ts";
 import { configureHosts, publishHosts, type HostChange } from "../journal/publish.ts";
-import { planAddressChanges } from "./address-change.ts";
+import { planAddressChanges, planRestarts } from "./address-change.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { hostOfNode } from "./placement.ts";
 
@@ -59,8 +59,19 @@ export const run: Run = async (call, shell) => {
   const changes = await withClusterLock(folder, "host set-address", async () => {
     const moving = await plan(call, shell, await HostsCluster.open(name, shell), (text) => progress.say(text));
     await sideBySide(moving.changes, (change) => checkHost(moving, change));
-    await restartNodes(moving);
-    await record(moving, (await requireJournal(shell.home, name)).journal);
+    const next = withNewAddresses(moving, (await requireJournal(shell.home, name)).journal);
+    const connection = await connectByJournal(shell, next);
+    try {
+      await restartNodes(moving, connection);
+      await awaitAddresses(
+        moving,
+        connection,
+        moving.nodes.map((node) => node.name),
+      );
+      await record(moving, connection, next);
+    } finally {
+      connection.close();
+    }
     return moving.changes;
   }).finally(() => progress.end());
   const hosts = changes.map(({ to }) => ({ name: to.name, address: to.address, peerAddress: to.peerAddress, login: to.login }));
@@ -139,8 +150,8 @@ async function checkHost(moving: Moving, { from }: HostChange): Promise<void> {
 }
 
 /** Workloads restart too, because they listen at the old address. */
-async function restartNodes(moving: Moving): Promise<void> {
-  const { call, shell, hosts, installations, report } = moving;
+async function restartNodes(moving: Moving, connection: Connection): Promise<void> {
+  const { call, shell, installations } = moving;
   const moved = installations.filter(({ host }) => hasNewPeerAddress(moving, host));
   if (moved.length === 0) return;
   await confirm(
@@ -148,14 +159,17 @@ async function restartNodes(moving: Moving): Promise<void> {
     `this restarts ${moved.map(nodeOf).join(", ")} and the workloads there; the cluster may be without a quorum meanwhile`,
     call.switched("yes"),
   );
-  for (const installation of moved) {
-    report(`restarting ${nodeOf(installation)}`);
-    await onHosts(() => hosts.service(installation.id, "stop"));
-    try {
-      await onHosts(() => writeAddresses(moving, installation));
-    } finally {
-      await onHosts(() => hosts.service(installation.id, "start"));
-    }
+  const healthy = await listHealthyMembers(connection);
+  // An interrupted run has moved these. Their rows could not tell when a second restart is over.
+  const isDone = (one: Installation): boolean =>
+    healthy.some(({ name, address }) => name === nodeOf(one) && address === changedHost(moving, one.host).peerAddress);
+  const turns = planRestarts(
+    moved.filter((one) => !isDone(one)).map(nodeOf),
+    healthy.map(({ name }) => name),
+  );
+  for (const turn of turns) {
+    for (const installation of moved.filter((one) => turn.includes(nodeOf(one)))) await restartNode(moving, installation);
+    if (turn !== turns.at(-1)) await awaitAddresses(moving, connection, turn);
   }
   // An agent learns new addresses from any member that it still reaches.
   if (!memberHosts(moving).every(({ name }) => hasNewPeerAddress(moving, name))) return;
@@ -170,6 +184,28 @@ async function restartNodes(moving: Moving): Promise<void> {
     },
   );
   shell.err("note: an agent that joined by hand needs a member's new address; run there: sudo aether agent join HOST:PORT\n");
+}
+
+/** None without a quorum. */
+async function listHealthyMembers(connection: Connection): Promise<LogFacts["members"]> {
+  const members = (await orNull(readCurrentMembers(connection))) ?? [];
+  return members.filter(({ contact }) => contact === "reachable");
+}
+
+async function readCurrentMembers(connection: Connection): Promise<LogFacts["members"] | null> {
+  const member = await findAnsweringMember(connection);
+  return member.isCurrent ? (await readLogFacts(member)).members : null;
+}
+
+async function restartNode(moving: Moving, installation: Installation): Promise<void> {
+  const { hosts, report } = moving;
+  report(`restarting ${nodeOf(installation)}`);
+  await onHosts(() => hosts.service(installation.id, "stop"));
+  try {
+    await onHosts(() => writeAddresses(moving, installation));
+  } finally {
+    await onHosts(() => hosts.service(installation.id, "start"));
+  }
 }
 
 function writeAddresses(moving: Moving, installation: Installation, afterwards = ""): Promise<string> {
@@ -194,49 +230,47 @@ function memberScript({ hosts, nodes }: Moving, { peerAddress }: Host): string {
   return `cd /var/lib/aether; runuser -u aether -- /opt/aether/bin/node -e ${quoted(writeAddressesProgram)} ${quoted(JSON.stringify(files))}`;
 }
 
-async function record(moving: Moving, journal: Journal): Promise<void> {
-  const { call, shell, folder, changes, hosts, report } = moving;
-  const changed = (name: string): Host => changes.find(({ from }) => from.name === name)?.to ?? hosts.hostNamed(name);
+const changedHost = ({ changes, hosts }: Moving, name: string): Host =>
+  changes.find(({ from }) => from.name === name)?.to ?? hosts.hostNamed(name);
+
+function withNewAddresses(moving: Moving, journal: Journal): Journal {
   const nodes = moving.nodes.map((node) => {
-    const { name, address, peerAddress } = changed(node.host?.name ?? "");
+    const { name, address, peerAddress } = changedHost(moving, node.host?.name ?? "");
     return { ...node, address: peerAddress, host: { attempt: 1, ...node.host, name, dial: address } };
   });
-  const { settings } = hosts.options;
-  const next = {
+  const { settings } = moving.hosts.options;
+  return {
     ...journal,
-    hosts: { ...settings, inventory: settings.inventory.map(({ name }) => changed(name)) },
+    hosts: { ...settings, inventory: settings.inventory.map(({ name }) => changedHost(moving, name)) },
     identity: journal.identity && { ...journal.identity, nodes },
   };
-  const connection = await connectByJournal(shell, next);
-  try {
-    const hint = "if further hosts have moved, name them all in one run; see: aether cluster status";
-    await waitFor(
-      {
-        what: "the members have the new addresses",
-        withinMs: call.duration("timeout") ?? waitMs,
-        everyMs: 1_000,
-        say: report,
-        hint,
-      },
-      async () => {
-        const member = await orNull(findAnsweringMember(connection));
-        if (member?.isCurrent !== true) return { waiting: "waiting for a quorum" };
-        const { members } = await readLogFacts(member);
-        const late = members.find(
-          (row) => row.address !== null && nodes.some(({ name, address }) => name === row.name && address !== row.address),
-        );
-        return late === undefined ? { ready: null } : { waiting: `${late.name} is still at ${late.address}` };
-      },
-    );
-    await writeJournal(folder.journal, next);
-    await onHosts(() =>
-      changeInstallations(folder.installations, (all) => all.map((one) => ({ ...one, host: changed(one.host).name }))),
-    );
-    await saveEndpoints(shell.home, next);
-    // The record comes first. A renamed host is then listed twice for a moment, and never missing.
-    await publishHosts(shell, folder);
-    await configureHosts(await findAnsweringMember(connection), changes);
-  } finally {
-    connection.close();
-  }
+}
+
+async function awaitAddresses(
+  { call, hosts, nodes, report }: Moving,
+  connection: Connection,
+  names: readonly string[],
+): Promise<void> {
+  const awaited = nodes.filter(({ name }) => names.includes(name));
+  const addresses = new Map(awaited.map((node) => [node.name, hostOfNode(hosts.options.settings, node).peerAddress]));
+  const hint = "if further hosts have moved, name them all in one run; see: aether cluster status";
+  const withinMs = call.duration("timeout") ?? waitMs;
+  await waitFor({ what: "the members have the new addresses", withinMs, everyMs: 1_000, say: report, hint }, async () => {
+    const members = await orNull(readCurrentMembers(connection));
+    if (members === null) return { waiting: "waiting for a quorum" };
+    const late = members.find(({ name, address }) => address !== null && addresses.has(name) && addresses.get(name) !== address);
+    return late === undefined ? { ready: null } : { waiting: `${late.name} is still at ${late.address}` };
+  });
+}
+
+async function record(moving: Moving, connection: Connection, next: Journal): Promise<void> {
+  const { shell, folder, changes } = moving;
+  await writeJournal(folder.journal, next);
+  await onHosts(() =>
+    changeInstallations(folder.installations, (all) => all.map((one) => ({ ...one, host: changedHost(moving, one.host).name }))),
+  );
+  await saveEndpoints(shell.home, next);
+  // The record comes first. A renamed host is then listed twice for a moment, and never missing.
+  await publishHosts(shell, folder);
+  await configureHosts(await findAnsweringMember(connection), changes);
 }
