@@ -1,7 +1,6 @@
 /** Before a command connects: its context follows the members, whose new machines have new addresses. */
-import { stat, writeFile } from "node:fs/promises";
+import { appendFile, readFile, stat, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { addressScopeOf } from "@aether/core/internal/kernel/address-scope";
 import { errnoOf } from "@aether/system/internal/durable-file";
 import { Failure } from "../terminal/failure.ts";
 import { clientOf } from "./api.ts";
@@ -21,10 +20,16 @@ export async function followPublicEndpoints(home: string, context: Context, ask 
   const isOurs = isImported(home, context) || dirname(context.key) === clusterFolder(home, context.name).pki;
   if (isOnLoopback || !isOurs) return context;
   try {
-    if (!(await claimTurn(context))) return context;
-    const followed = { ...context, endpoints: followEndpoints(context.endpoints, await ask(context)) };
-    if (followed.endpoints.join() === context.endpoints.join()) return context;
-    await saveContext(home, followed, false);
+    const askedFile = join(dirname(context.key), "endpoints-asked");
+    if (!(await claimTurn(askedFile))) return context;
+    // There is a list for each network of the members. The context stays in the network that it has an address of.
+    const present = (await ask(context)).find((list) => list.some((endpoint) => context.endpoints.includes(endpoint)));
+    // Without a common address, the answer came through a proxy, or there was none.
+    if (present === undefined) return context;
+    const former = (await readFile(askedFile, "utf8")).split("\n");
+    const followed = { ...context, endpoints: followEndpoints(context.endpoints, former, present) };
+    if (followed.endpoints.join() !== context.endpoints.join()) await saveContext(home, followed, false);
+    await writeFile(askedFile, present.join("\n"));
     return followed;
   } catch (error) {
     // The command itself reports a certificate that is not valid, and works in a home that cannot be written.
@@ -33,23 +38,23 @@ export async function followPublicEndpoints(home: string, context: Context, ask 
   }
 }
 
-/** `lists` has the members' addresses in each of their networks. The context stays in the network that it has an address of. */
-function followEndpoints(known: readonly string[], lists: readonly (readonly string[])[]): readonly string[] {
-  const present = lists.find((list) => list.some((endpoint) => known.includes(endpoint)));
-  // Without a common address, the answer came through a proxy, or there was none.
-  if (present === undefined) return known;
-  // An address of another kind, such as a name among IP addresses, may be a person's choice.
-  const scopes = new Set(present.map(addressScopeOf));
-  const chosen = known.filter((endpoint) => !scopes.has(addressScopeOf(endpoint)));
-  return [...new Set([...known.filter((endpoint) => present.includes(endpoint)), ...present, ...chosen])];
+/** `former` and `present` are the members' addresses. Any other may be a person's choice, so it stays, and is tried last. */
+export function followEndpoints(
+  known: readonly string[],
+  former: readonly string[],
+  present: readonly string[],
+): readonly string[] {
+  const kept = known.filter((endpoint) => present.includes(endpoint));
+  const chosen = known.filter((endpoint) => !former.includes(endpoint));
+  return [...new Set([...kept, ...present, ...chosen])];
 }
 
-/** The time of an empty file tells when the members were last asked. */
-async function claimTurn(context: Context): Promise<boolean> {
-  const path = join(dirname(context.key), "endpoints-asked");
+/** The file has the members' last answer, and its time tells when they were last asked. */
+async function claimTurn(path: string): Promise<boolean> {
   const asked = await stat(path).catch(() => null);
   if (asked !== null && Math.abs(Date.now() - asked.mtimeMs) < askEveryMs) return false;
-  await writeFile(path, "");
+  await appendFile(path, "");
+  await utimes(path, new Date(), new Date());
   return true;
 }
 

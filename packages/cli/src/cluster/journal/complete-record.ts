@@ -9,7 +9,7 @@ import type { HostRecord } from "@aether/core/internal/cluster/host-record/state
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { sideBySide } from "../../base/provider/concurrency.ts";
-import { findHost, fromRecord } from "./layout.ts";
+import { findHost, fromRecord, toRecord, type Layout } from "./layout.ts";
 import type { LogFacts } from "./log-facts.ts";
 
 /** Resolves with null for a host that is free, or cannot be asked. */
@@ -44,6 +44,36 @@ export async function completeRecord(
   });
   return withClaims(record, claims.flat());
 }
+
+/**
+ * Adds to another computer's newer record what only this computer knows. Such an installation was either removed since, or has never reached
+ * the log, and its host's claim tells which. `facts` is null without a quorum: old rows must not give a node up.
+ */
+export async function keepUnrecorded(
+  record: HostRecord,
+  own: Layout,
+  facts: LogFacts | null,
+  readClaim: ReadClaim,
+): Promise<HostRecord> {
+  const { nodes, installations } = toRecord(own);
+  const unrecorded = installations.filter(
+    ({ id, peerAddress }) => !record.installations.some((one) => one.id === id || one.peerAddress === peerAddress),
+  );
+  const answers = await sideBySide(unrecorded, async (installation) => {
+    const host = findHost(own.inventory, installation);
+    if (host === undefined || (await readClaim(host))?.id !== installation.id) return [];
+    const isAbandoned = facts !== null && !lacksInstallation(nodeOf(installation), record, facts);
+    return [{ ...installation, ...(isAbandoned && { abandoned: true }) }];
+  });
+  const kept = answers.flat();
+  const inUse = new Set(kept.filter(({ abandoned }) => abandoned !== true).map(nodeOf));
+  const joining = nodes.filter(({ name }) => inUse.has(name) && !record.nodes.some((node) => node.name === name));
+  return { nodes: [...record.nodes, ...joining], installations: [...record.installations, ...kept] };
+}
+
+const lacksInstallation = (node: string, { installations }: HostRecord, { members, agents }: LogFacts): boolean =>
+  [...members, ...agents].some(({ name }) => name === node) &&
+  !installations.some((one) => nodeOf(one) === node && one.abandoned !== true);
 
 /** A member may have another number or another address than the record says. With both changed, it is on another host. */
 function withPresentMembers(record: HostRecord, { members }: LogFacts): HostRecord {

@@ -1,5 +1,6 @@
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, saveContext } from "../../base/context/contexts.ts";
+import { followEndpoints } from "../../base/context/public-endpoints.ts";
 import { resolvedContextOf } from "../../base/context/resolved-context.ts";
 import { dialOf, type Journal } from "../../base/home/journal.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -17,12 +18,13 @@ export async function saveEndpoints(home: string, journal: Journal): Promise<voi
 }
 
 /** The same for the context that manages the machines. It keeps the endpoint that has just answered, which may be a tunnel. */
-export async function saveOwnEndpoints(home: string, journal: Journal, answering: string): Promise<void> {
+export async function saveOwnEndpoints(home: string, earlier: Journal, journal: Journal, answering: string): Promise<void> {
   const own = (await readContexts(home)).contexts.find(
     ({ name, cluster }) => name === journal.name && cluster.id === journal.identity?.clusterId,
   );
-  if (own !== undefined)
-    await saveContext(home, { ...own, endpoints: [...new Set([answering, ...endpointsOf(journal)])] }, false);
+  if (own === undefined) return;
+  const endpoints = followEndpoints(own.endpoints, endpointsOf(earlier), endpointsOf(journal));
+  await saveContext(home, { ...own, endpoints: [...new Set([answering, ...endpoints])] }, false);
 }
 
 /** Connects to every address that the command, the context or the journal knows, as the person who runs the command. */

@@ -60,7 +60,8 @@ export function cloudNodesOf({ members, machines }: LogFacts, known: readonly Jo
     const { attempt = 1, zone = "", size = "", id = null } = machines.find(({ node }) => node === name) ?? {};
     const before = known.find((node) => node.name === name);
     if (before?.machine?.dial != null && (id === null || before.machine.instance === id)) return before;
-    const dial = address === null || publicHost === undefined ? address : withHost(address, publicHost);
+    // A private address here would pass for the vendor's answer, and stay when the log learns the public one.
+    const dial = address === null || publicHost === undefined ? null : withHost(address, publicHost);
     return { name, member, address: address ?? "", seeds: [], machine: { attempt, zone, size, instance: id, dial } };
   });
 }

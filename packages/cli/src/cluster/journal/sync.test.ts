@@ -15,9 +15,9 @@ import type { Connection } from "../../base/context/connection.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { completeRecord, type ReadClaim } from "./complete-record.ts";
-import { beginJournal } from "./from-log.ts";
-import { layoutOf } from "./layout.ts";
+import { completeRecord, keepUnrecorded, type ReadClaim } from "./complete-record.ts";
+import { beginJournal, cloudNodesOf } from "./from-log.ts";
+import { fromRecord, layoutOf } from "./layout.ts";
 import type { LogFacts } from "./log-facts.ts";
 import { publishLayout } from "./publish.ts";
 import { syncWith } from "./sync.ts";
@@ -114,4 +114,24 @@ it("an old journal is completed from the hosts' claims, and a complete one needs
   readClaim.mockClear();
   await completeRecord(record, facts, [], readClaim);
   expect(readClaim).not.toHaveBeenCalled();
+});
+
+it("an installation that has never reached the log outlives a newer record, unless its host is free", async () => {
+  const facts = { members, agents: [{ name: "a1", standing: "expected" }] } as unknown as LogFacts;
+  const installations = [installed("a1", "alpha"), installed("a2", "beta"), installed("a3", "gamma")];
+  const own = { ...fromRecord(emptyHostRecord, configuration, []), installations };
+  const readClaim: ReadClaim = async ({ name }) => installations.slice(0, 2).find(({ host }) => host === name) ?? null;
+  const keptWith = async (rows: LogFacts | null) =>
+    (await keepUnrecorded(emptyHostRecord, own, rows, readClaim)).installations.map(
+      ({ id, abandoned }) => `${id} ${abandoned ?? false}`,
+    );
+  expect(await keptWith(facts)).toEqual(["a1.alpha false", "a2.beta true"]);
+  expect(await keptWith(null)).toEqual(["a1.alpha false", "a2.beta false"]);
+});
+
+it("a cloud machine that was first seen without a public address gets it later", () => {
+  const factsWith = (publicHost?: string) =>
+    ({ members: [{ ...members[0], publicHost }], machines: [{ node: "n1", id: "i-1" }] }) as unknown as LogFacts;
+  const [node] = cloudNodesOf(factsWith("203.0.113.1"), cloudNodesOf(factsWith(), []));
+  expect(node?.machine?.dial).toBe("203.0.113.1:7400");
 });

@@ -19,7 +19,7 @@ import { orNull } from "../../base/placement/read.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { completeRecord, type ReadClaim } from "./complete-record.ts";
+import { completeRecord, keepUnrecorded, type ReadClaim } from "./complete-record.ts";
 import { connectByJournal, endpointsOf, saveOwnEndpoints } from "./endpoints.ts";
 import { cloudNodesOf, settingsOf } from "./from-log.ts";
 import { fromRecord, layoutOf, toRecord, type Layout } from "./layout.ts";
@@ -80,15 +80,17 @@ export async function syncWith(syncing: Syncing, journal: Journal): Promise<void
   const { hosts } = configured;
   const layout = hosts && (await chooseLayout(syncing, { ...configured, hosts }, facts, position.revision));
   const nodes = layout?.nodes ?? cloudNodesOf(facts, journal.identity?.nodes ?? []);
+  // The machines of agents that have left may still exist. `cluster scale` lowers the number once they are gone.
+  const agents = Math.max(journal.agents ?? 0, facts.agents.length);
   const next: Journal = {
     ...configured,
-    ...(hosts && layout ? { hosts: { ...hosts, inventory: layout.inventory } } : { agents: facts.agents.length }),
+    ...(hosts && layout ? { hosts: { ...hosts, inventory: layout.inventory } } : { agents }),
     identity: { clusterId: cluster.clusterId, nodes },
   };
   // The position is written last, so an interrupted run takes the same record again.
   await writeJournal(folder.journal, next);
   if (layout !== undefined) await onHosts(() => changeInstallations(folder.installations, () => layout.installations));
-  if (!isSameJson(endpointsOf(journal), endpointsOf(next))) await saveOwnEndpoints(shell.home, next, member.endpoint);
+  if (!isSameJson(endpointsOf(journal), endpointsOf(next))) await saveOwnEndpoints(shell.home, journal, next, member.endpoint);
   await updatePosition(folder, {
     index: cluster.index,
     revision: member.isCurrent ? facts.record.revision : Math.max(position.revision, facts.record.revision),
@@ -103,7 +105,8 @@ async function chooseLayout(
   ownRevision: number,
 ): Promise<Layout> {
   const own = layoutOf(journal, await onHosts(() => readInstallations(folder.installations)));
-  const newest = facts.record.revision > ownRevision ? facts.record : toRecord(own);
+  const isBehind = facts.record.revision > ownRevision;
+  const newest = isBehind ? facts.record : toRecord(own);
   const readClaim: ReadClaim = async (host) => {
     const claim = await openHosts(journal.hosts, folder, shell).claimOn(host).catch(asAnswer);
     if (!(claim instanceof CloudFailure)) return claim;
@@ -112,7 +115,8 @@ async function chooseLayout(
   };
   // The rows of a member without a quorum may be older than the journal, and are only better than nothing.
   const trustsRows = member.isCurrent || newest.nodes.length === 0;
-  const record = trustsRows ? await completeRecord(newest, facts, own.inventory, readClaim) : newest;
+  const completed = trustsRows ? await completeRecord(newest, facts, own.inventory, readClaim) : newest;
+  const record = isBehind ? await keepUnrecorded(completed, own, member.isCurrent ? facts : null, readClaim) : completed;
   const layout = fromRecord(record, facts.cluster.configuration, own.inventory);
   noteNewLogins(shell, own.inventory, layout.inventory);
   return layout;
