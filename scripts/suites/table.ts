@@ -203,7 +203,11 @@ export const suites: readonly Suite[] = [
   {
     name: "dashboard",
     about: "the dashboard in a browser",
-    process: ["packages/cli/src/monitoring/dashboard", "packages/cli/src/monitoring/dashboard-page"],
+    process: [
+      "packages/cli/src/monitoring/dashboard",
+      "packages/cli/src/monitoring/dashboard-page",
+      "packages/cli/src/monitoring/rehearsal",
+    ],
     covers: [...domains("monitoring"), "packages/node/page"],
   },
   {
