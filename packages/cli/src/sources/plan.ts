@@ -22,7 +22,7 @@ import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { requireCopies } from "../delivery/deploy/copies.ts";
-import { followRoutes } from "../delivery/deploy/follow-routes.ts";
+import { followRoutes, warnOfClosedApplications } from "../delivery/deploy/follow-routes.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
@@ -186,4 +186,5 @@ export async function followChanges(
     if (kind === "workload" && after !== null) await followStart(connection, name, written, call, quiet);
   const ids = changes.flatMap(({ deployments = [] }) => deployments);
   if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");
+  if (applications.length > 0) await warnOfClosedApplications({ connection, call, shell }, applications);
 }

@@ -11,6 +11,7 @@ import { renderTable } from "../../base/terminal/table.ts";
 import { contactText, dutyText, nodeColumns } from "./columns.ts";
 import { parseNodeFilter, readNodes } from "../../base/nodes/roster.ts";
 import { NodeWatch, type NodeChange } from "./watch.ts";
+import { findingColumn } from "../../base/placement/text.ts";
 
 /** `aether node list`: the rows, as a quorum confirms them. */
 export const run: Run = async (call, shell) => {
@@ -31,8 +32,12 @@ export const run: Run = async (call, shell) => {
 const membersFirst = (a: NodeAnswer, b: NodeAnswer): number =>
   Number(a.member === 0) - Number(b.member === 0) || byNodeName(a.name, b.name);
 
+/** DUTY and CONTACT tell the trouble of the other nodes. A watch does not hear of findings, so it shows none. */
+const listColumns = (nodes: readonly NodeAnswer[], call: Invocation) =>
+  call.switched("watch") ? nodeColumns : [...nodeColumns, findingColumn(nodes.filter(isWell))];
+
 const table = (nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string =>
-  renderTable(nodeColumns, nodes, call.output === "wide", shell.columns);
+  renderTable(listColumns(nodes, call), nodes, call.output === "wide", shell.columns);
 
 /** Until Ctrl-C. */
 async function watch(list: NodeWatch, call: Invocation, shell: Shell): Promise<void> {

@@ -93,13 +93,22 @@ export async function followRoutes(
  */
 export async function warnOfClosedRoutes(
   { connection, call, shell }: Following,
-  plan: Pick<DeployPlan, "services">,
+  plan: { readonly services: readonly { readonly name: string }[] },
 ): Promise<void> {
   if (call.switched("detach")) return;
   await sleep(passwordsMs);
   for (const { id, rule, why, command } of (await orNull(readOutages(connection.api))) ?? [])
     if (rule === "route-closed" && plan.services.some(({ name }) => name === id))
       shell.err(`warning: ${printable(why)}; give it lines USER:PASSWORD: ${printable(command)}\n`);
+}
+
+/** For a caller that does not know the routes of what it has changed. */
+export async function warnOfClosedApplications(following: Following, applications: readonly string[]): Promise<void> {
+  const all = (await orNull(readServices(following.connection.api))) ?? [];
+  const services = all.filter(
+    ({ application, routes }) => applications.includes(application) && routes.some((route) => "passwordSecret" in route),
+  );
+  if (services.length > 0) await warnOfClosedRoutes(following, { services });
 }
 
 async function listLagging(api: Api, isMeant: ServiceTest): Promise<{ lagging: ServiceShown[]; hasRoutes: boolean }> {

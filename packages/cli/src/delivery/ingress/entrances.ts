@@ -8,6 +8,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { describeAddressChange } from "@aether/core/internal/delivery/ingress/address-change";
+import { findingColumn } from "../../base/placement/text.ts";
 
 export const noEntrance = "no node is an entrance; to make one: aether ingress open NODE";
 
@@ -32,7 +33,8 @@ const columns: readonly Column<EntranceShown>[] = [
 ];
 
 export function entranceTable(entrances: readonly EntranceShown[], call: Invocation, shell: Shell): string {
-  const table = renderTable(columns, entrances, call.output === "wide", shell.columns).trimEnd();
+  const finding = findingColumn(entrances.filter(({ state }) => state === "serving"));
+  const table = renderTable([...columns, finding], entrances, call.output === "wide", shell.columns).trimEnd();
   const balancerHost = entrances[0]?.balancerHost;
   return balancerHost === undefined ? table : `${table}\nload balancer: ${printable(balancerHost)}; point your DNS records at it`;
 }

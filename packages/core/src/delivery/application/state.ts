@@ -4,7 +4,7 @@ import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import type { Lifetime } from "../copies/events.ts";
-import { isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
+import { lifetimeOf, isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
 import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { formerNamesMax, type Desired, type OrderKind, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
@@ -155,4 +155,10 @@ function releasesAfterRestore(
   const amended = { ...release, number: stable.number };
   // A row with `restored` has its deployment under way rolled back.
   return { stable: amended, restored: interrupts ? amended : null };
+}
+
+/** An application that removes itself is there to try things out, so its faults page nobody. */
+export function isPreview(world: World, service: string): boolean {
+  const row = world.get(services, service)?.row;
+  return row !== undefined && lifetimeOf(row) !== undefined;
 }

@@ -12,6 +12,8 @@ import { entrances, mayServe, type EntranceRow } from "./state.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { balancerHostOf, findAddressChange } from "./public-hosts.ts";
 import { listPortFaults } from "../../cluster/cloud-instance-condition/port-faults.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 
 export const EntranceShown = named(
   "Entrance",
@@ -32,6 +34,8 @@ export const EntranceShown = named(
     addressChange: Schema.optionalKey(Schema.Struct({ from: Schema.String, to: Schema.String, at: Count })),
     url: Schema.NullOr(Schema.String),
     message: Schema.String,
+    /** Those of its node. A tenant's people get none. */
+    findings: Schema.optionalKey(ListedFindings),
   }),
 );
 export type EntranceShown = typeof EntranceShown.Type;
@@ -89,7 +93,9 @@ export const entranceRoutes = routeGroup("entrances", "Nodes that take the traff
     success: Schema.Struct({ index: Count, entrances: Schema.Array(EntranceShown) }),
     read: (world, { index, caller }) => ({
       index,
-      entrances: shownEntrances(world).map((one) => (tenantOf(caller) === undefined ? one : { ...one, message: "" })),
+      entrances: shownEntrances(world).map((one) =>
+        tenantOf(caller) === undefined ? { ...one, ...nodeFindingsField(world, one.node) } : { ...one, message: "" },
+      ),
     }),
   }),
   open: route({

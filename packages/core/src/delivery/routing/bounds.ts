@@ -9,3 +9,4 @@ export const drainingMax = 2_000;
 export const clientGroups = 8;
 export const failedPathsMax = 4;
 export const failedPathCharsMax = 80;
+export const countedRoutesMax = 32;

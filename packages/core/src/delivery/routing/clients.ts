@@ -34,9 +34,11 @@ export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic)
  */
 export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[]): boolean {
   const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= share * requests;
-  const { clients = [], failedPaths = [] } = traffic;
-  const isOneClient = clients.some(({ errors }) => errors >= traffic.errors);
+  const { failedPaths = [] } = traffic;
   const isFrontPage = (path: string): boolean => path === "/" || routePaths.includes(path.replace(/\/$/, ""));
-  if (isOneClient && failedPaths.length === 1 && !failedPaths.some(isFrontPage)) return false;
+  if (failsForOneClient(traffic) && failedPaths.length === 1 && !failedPaths.some(isFrontPage)) return false;
   return fails(traffic) && withoutEachClient(traffic).every(fails);
 }
+
+export const failsForOneClient = ({ clients = [], errors }: Traffic): boolean =>
+  clients.some((client) => client.errors >= errors);

@@ -9,6 +9,7 @@ import { findClosure } from "./closure.ts";
 import { passwordPathsOf } from "./guards.ts";
 import { routeText } from "./plan.ts";
 import type { RoutingRow } from "./state.ts";
+import { isPreview } from "../application/state.ts";
 
 export const routesUnserved: Condition<RoutingRow> = {
   name: "routes-unserved",
@@ -31,7 +32,9 @@ export const routeClosed: Condition<RoutingRow> = {
   check(row, name, world) {
     const closure = findClosedRoute(world, row);
     // The first mention of a subject becomes its full name, and a host may begin with the same word.
-    return closure && { ...closure, summary: `${name}: ${closure.summary}` };
+    return (
+      closure && { ...closure, summary: `${name}: ${closure.summary}`, ...(isPreview(world, name) && { severity: "warning" }) }
+    );
   },
 };
 

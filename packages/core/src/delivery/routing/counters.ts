@@ -1,6 +1,6 @@
 /** The arithmetic of counters. It loads no Schema, so agents and proxies stay small. */
-import { failedPathsMax } from "./bounds.ts";
-import type { ClientTraffic, Traffic } from "./traffic-shape.ts";
+import { countedRoutesMax, failedPathsMax } from "./bounds.ts";
+import type { ClientTraffic, RouteTraffic, Traffic } from "./traffic-shape.ts";
 import { latencyBoundsMs } from "./latency.ts";
 
 export const trafficTopic = "traffic";
@@ -34,7 +34,36 @@ export const addTraffic = (a: Traffic, b: Traffic, times = 1): Traffic => ({
   ...((a.failedPaths ?? b.failedPaths) !== undefined && {
     failedPaths: joinPaths(a.failedPaths, times > 0 ? b.failedPaths : []),
   }),
+  ...((a.routes ?? b.routes) !== undefined && { routes: addRoutes(a.routes ?? [], b.routes ?? [], times) }),
 });
+
+function addRoutes(a: readonly RouteTraffic[], b: readonly RouteTraffic[], times: number): readonly RouteTraffic[] {
+  const sums = new Map(a.map((counts) => [counts.route, counts]));
+  const add = (own: number | undefined, added: number): number => (own ?? 0) + times * added;
+  for (const added of b) {
+    const own = sums.get(added.route);
+    sums.set(added.route, {
+      route: added.route,
+      requests: add(own?.requests, added.requests),
+      errors: add(own?.errors, added.errors),
+      requestsByClient: added.requestsByClient.map((count, group) => add(own?.requestsByClient[group], count)),
+      errorsByClient: added.errorsByClient.map((count, group) => add(own?.errorsByClient[group], count)),
+    });
+  }
+  return [...sums.values()].slice(0, countedRoutesMax);
+}
+
+/** One route's requests and errors, without latencies. */
+export function trafficOfRoute({ routes = [], failedPaths = [] }: Traffic, route: string): Traffic {
+  const own = routes.find((each) => each.route === route);
+  if (own === undefined || own.requests <= 0) return noTraffic;
+  const clients = own.requestsByClient.map((requests, group) => ({
+    ...noClient,
+    requests,
+    errors: own.errorsByClient[group] ?? 0,
+  }));
+  return { ...noTraffic, requests: own.requests, errors: own.errors, clients, failedPaths };
+}
 
 export const joinPaths = (a: readonly string[] = [], b: readonly string[] = []): readonly string[] =>
   [...new Set([...a, ...b])].slice(0, failedPathsMax);
@@ -45,6 +74,7 @@ const addClients = (a: readonly ClientTraffic[], b: readonly ClientTraffic[], ti
   Array.from({ length: Math.max(a.length, b.length) }, (_, group) => {
     const own = a[group] ?? noClient;
     const added = b[group] ?? noClient;
+    if (added.requests === 0 && added.errors === 0 && added.hung === 0) return own;
     return {
       requests: own.requests + times * added.requests,
       errors: own.errors + times * added.errors,

@@ -1,7 +1,7 @@
 /** The counters that a proxy keeps for one side of a routing. */
 import * as Schema from "effect/Schema";
 import { Index, listOf, text } from "../../kernel/fields.ts";
-import { clientGroups, failedPathCharsMax, failedPathsMax } from "./bounds.ts";
+import { clientGroups, countedRoutesMax, failedPathCharsMax, failedPathsMax } from "./bounds.ts";
 import { latencyBoundsMs } from "./latency.ts";
 
 /** What one group of clients has got. A request that no instance took is no client's error. */
@@ -13,6 +13,17 @@ export const ClientTraffic = Schema.Struct({
   hung: Index,
 });
 export type ClientTraffic = typeof ClientTraffic.Type;
+
+/** One route's part of a side's requests. */
+export const RouteTraffic = Schema.Struct({
+  /** Its `routeText`. */
+  route: text(2_000),
+  requests: Index,
+  errors: Index,
+  requestsByClient: listOf(Index, clientGroups),
+  errorsByClient: listOf(Index, clientGroups),
+});
+export type RouteTraffic = typeof RouteTraffic.Type;
 
 export const Traffic = Schema.Struct({
   /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
@@ -35,5 +46,7 @@ export const Traffic = Schema.Struct({
   sharedErrors: Schema.optionalKey(Index),
   /** Some paths that instances have failed in the last minute. They are visitors' text, and never go into the log. */
   failedPaths: Schema.optionalKey(listOf(text(failedPathCharsMax), failedPathsMax)),
+  /** Of a service with several routes: those that the entrance counts apart. They never go into the log. */
+  routes: Schema.optionalKey(listOf(RouteTraffic, countedRoutesMax)),
 });
 export type Traffic = typeof Traffic.Type;

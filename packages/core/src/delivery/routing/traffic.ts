@@ -18,7 +18,7 @@ export interface TrafficReading {
 }
 
 /** How the leader reads the counters of the live entrances. It never rejects: an entrance that answers late has no reading. */
-export type ReadTraffic = (routings: readonly string[]) => Promise<readonly TrafficReading[]>;
+export type ReadTraffic = (routings: readonly string[], detail?: "totals" | "by-client") => Promise<readonly TrafficReading[]>;
 
 /** The lowest bound within which this share (0 to 1) of the answers began. Infinity beyond the last bound; null without answers. */
 export function latencyQuantileMs({ latency }: Pick<Traffic, "latency">, share: number): number | null {

@@ -10,6 +10,13 @@ export const signersId = "current";
 export const signerPolicies: Table<SignerPolicy> = { name: "signers" };
 export const signerPolicyOf = (world: World): SignerPolicy | null => world.get(signerPolicies, signersId)?.row ?? null;
 
+/** When a signer becomes valid or expires. It is valid through the whole second of `validBefore`. */
+export const signerTimes = (world: World): readonly number[] =>
+  (signerPolicyOf(world)?.signers ?? []).flatMap(({ validAfter = 0, validBefore = Infinity }) => [
+    validAfter,
+    validBefore + 1_000,
+  ]);
+
 /** The signatures and the exemption of each release or system. A row's id is the `subjectId`. */
 export const endorsements: Table<Endorsement, "digest"> = {
   name: "signature",

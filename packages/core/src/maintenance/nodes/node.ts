@@ -8,6 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { contacts, duties } from "../../cluster/member/transitions.ts";
 import { DeletedMachine } from "../../cluster/member/deleted-machine.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
 
 const statusFields = {
   address: Schema.NullOr(Schema.String),
@@ -69,6 +70,8 @@ export const NodeAnswer = named(
     /** The public IP address of its cloud machine. From 0.8.0 on. */
     publicHost: Schema.optionalKey(Schema.String),
     deletedMachine: Schema.optionalKey(DeletedMachine),
+    /** Only in lists. */
+    findings: Schema.optionalKey(ListedFindings),
   }),
 );
 export type NodeAnswer = typeof NodeAnswer.Type;

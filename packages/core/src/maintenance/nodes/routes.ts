@@ -21,6 +21,7 @@ import { observedPublicHost } from "../../cluster/public-address/state.ts";
 import { withHost } from "../../kernel/address.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
+import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
@@ -58,7 +59,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
       show: (rows, name, { query }, world) => {
         const node = inItsPool(world, withMachine(world, showNode(rows, name)));
         const filter = { ...query, role: roleOf(query), labels: query.label === undefined ? [] : [query.label] };
-        return node !== undefined && isListed(node, filter) ? node : undefined;
+        return node !== undefined && isListed(node, filter) ? { ...node, ...nodeFindingsField(world, name) } : undefined;
       },
     },
   }),

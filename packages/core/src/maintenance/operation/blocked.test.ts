@@ -22,11 +22,13 @@ it("raises an alert while a dead node holds it up, but not while nodes are chang
   expect(alertOf(bench)).toBeNull();
 });
 
-it("raises none for a window", () => {
+it("raises none for a window, and is checked again when that opens", () => {
   const bench = new PatchBench("a");
   bench.patch({ windows: ["02:00-03:00"] });
   rounds(bench, 5);
   expect([bench.show().blocker?.until, alertOf(bench)]).toEqual([7_200_000, null]);
+  const { world, catalog } = bench;
+  expect(operationBlocked(catalog).dueTimes?.(world.get(operations, id)!.row, id, world)).toEqual([7_200_000]);
 });
 
 it("waits for a node that is lost while it is prepared, which gives its place to the next", () => {

@@ -40,6 +40,10 @@ export const operationBlocked = (catalog: Catalog): Condition<OperationRow> => (
   severity: "warning",
   forMs: 15 * 60_000,
   recheckMs: 10_000,
+  dueTimes({ ended, soakUntil, deferredUntil }, id, world) {
+    if (ended !== null) return [];
+    return [soakUntil ?? [], deferredUntil ?? [], findOperation(world, catalog, id)?.kind.blockerTimes?.(world) ?? []].flat();
+  },
   check(row, id, world, now) {
     const operation = row.ended === null && row.stopped === null && row.paused === null && findOperation(world, catalog, id);
     const blocker = operation && operation.count("active") === 0 && advance({ world, operation, now }).blocker;

@@ -40,6 +40,8 @@ export interface Kind<Spec = unknown, Params = unknown> {
   readonly keptMs?: number;
   /** While this returns a blocker, no target is prepared or disturbed. Targets that were changed go on to their end. */
   blocker?(world: World, spec: Spec, now: number): { readonly why: string; readonly command: string } | null;
+  /** When time alone changes `blocker`. */
+  blockerTimes?(world: World): readonly number[];
   /** Whether two different people must approve its plan, whatever policy is asked for. */
   needsTwoPeople?(spec: Spec): boolean;
   /** Describes the unsigned code that the operation would run as root, or null. With signers, members run it only if an admin approves. */

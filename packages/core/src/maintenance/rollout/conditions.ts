@@ -5,7 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
 import { advance, isCovered } from "./decide.ts";
 import { hasDrifted, isCurrent, showRollout } from "./show.ts";
-import { nodeSystems, type RolloutRow } from "./state.ts";
+import { nodeSystems, reportsMs, type RolloutRow } from "./state.ts";
 
 const cost = (world: World, name: string): number => 1 + world.countBy(nodeSystems, "deployment", name) / 10;
 
@@ -17,11 +17,11 @@ export const rolloutBlocked: Condition<RolloutRow> = {
   forMs: 60_000,
   recheckMs: 10_000,
   cost,
+  dueTimes: ({ state, since }) => (state === "requested" ? [since + reportsMs] : []),
   check(row, name, world, now) {
     if (row.state !== "requested" || !isCovered(world, name)) return null;
     const due = advance(world, name, now, "00000000");
     const next = { when: "to see why", command: `aether rollout status ${name}` };
-    // Its row does not change when its wait for the nodes' reports ends, so it is asked again.
     return "rejected" in due ? { summary: `the rollout of ${name} cannot start: ${due.message}`, next } : "unknown";
   },
 };

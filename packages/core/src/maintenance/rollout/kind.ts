@@ -12,7 +12,7 @@ import { validateOrder } from "../../fencing/power/decide.ts";
 import { PowerRequested } from "../../fencing/power/events.ts";
 import { isPending, powers } from "../../fencing/power/state.ts";
 import { unsignedSystem } from "../../identity/signature/planning.ts";
-import { signerPolicyOf } from "../../identity/signature/state.ts";
+import { signerPolicyOf, signerTimes } from "../../identity/signature/state.ts";
 import { signCommand } from "../../identity/signature/trust.ts";
 import { between, listOf, text } from "../../kernel/fields.ts";
 import { Digest } from "../operation/events.ts";
@@ -324,6 +324,7 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
     }
     return null;
   },
+  blockerTimes: signerTimes,
   unsignedCode: ({ probes }) => (probes.some((probe) => "command" in probe) ? "the commands of its probes" : null),
   exclusion,
   staysUp: isInPlace,

@@ -1,6 +1,7 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { describeWait } from "./show.ts";
 import type { MachineRow } from "./state.ts";
+import { signerTimes } from "../../identity/signature/state.ts";
 
 const common = {
   severity: "warning",
@@ -15,6 +16,8 @@ export const machineConditions: readonly Condition<MachineRow>[] = [
     name: "machine-held",
     about: "a machine waits for an operator",
     forMs: 0,
+    // A deadline changes the row. Only a wait for signatures begins or ends without a change.
+    dueTimes: ({ phase }, _name, world) => (phase === "active" ? [] : signerTimes(world)),
     check({ phase }, name, world, now) {
       const waits = phase === "failed" ? null : describeWait(world, name, now);
       if (waits?.for.startsWith("an operator") !== true) return null;

@@ -5,8 +5,8 @@
  * evaluated by one round, and a quiet one by several. A round without requests is no evidence, so one burst of errors raises nothing.
  * What a single client provokes does not count (delivery/routing/clients.ts).
  */
-import { failsForVisitors, withoutEachClient } from "../../delivery/routing/clients.ts";
-import { isHttp } from "../../delivery/routing/plan.ts";
+import { failsForOneClient, failsForVisitors, withoutEachClient } from "../../delivery/routing/clients.ts";
+import { isHttp, routeText } from "../../delivery/routing/plan.ts";
 import { routings, type RoutingRow } from "../../delivery/routing/state.ts";
 import { addTraffic, latencyBoundsMs, latencyQuantileMs, noTraffic } from "../../delivery/routing/traffic.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
@@ -16,6 +16,7 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import { breachText } from "../alert-rule/wording.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import type { Breach } from "./streaks.ts";
+import { trafficOfRoute } from "../../delivery/routing/counters.ts";
 
 /** By service, what the entrances have counted since they were last read. */
 export type TrafficRound = ReadonlyMap<string, Traffic>;
@@ -27,6 +28,9 @@ interface Counted {
   readonly traffic: Traffic;
 }
 
+/** Each has the newest round first, and none is empty. */
+type Windows = Map<string, readonly Counted[]>;
+
 const windowMsMax = 300_000;
 /** Fewer requests say nothing. */
 const requestsMin = 5;
@@ -37,26 +41,52 @@ const latencyShare = 0.95;
 export class TrafficEvaluator extends RuleEvaluator {
   readonly noun = routings.name;
   protected readonly isLasting = false;
-  /** By service, the newest round first. */
-  readonly #windows = new Map<string, readonly Counted[]>();
+  /** By service. */
+  readonly #windows: Windows = new Map();
+  /** By service, and then by route. */
+  readonly #routeWindows = new Map<string, Windows>();
   #firstRoundAt: number | undefined;
 
   take(round: TrafficRound, now: number, clusterNow: number): void {
-    for (const service of [...this.#windows.keys(), ...this.firingSubjects()]) if (this.isGone(service)) this.#forget(service);
+    const firing = new Set(this.firingSubjects());
+    for (const service of new Set([...this.#windows.keys(), ...this.#routeWindows.keys(), ...firing]))
+      if (this.isGone(service)) this.#forget(service);
     this.#firstRoundAt ??= now;
     const hasWatchedLong = now - this.#firstRoundAt > windowMsMax;
     for (const [service, reading] of round) {
+      const traffic = withHangsAsErrors(reading);
+      const isIdle = traffic.requests === 0 && !this.#windows.has(service) && !this.streaks.has(service);
+      if (isIdle && !firing.has(service)) continue;
       const row = this.world.get(routings, service)?.row;
       if (row === undefined || this.isGone(service) || !this.covers(service)) continue;
-      const traffic = withHangsAsErrors(reading);
-      const window = this.#advance(service, { at: now, revision: row.revision, traffic });
-      const sum = window.reduce((total, counted) => addTraffic(total, counted.traffic), noTraffic);
+      const newest = { at: now, revision: row.revision, traffic };
+      const sum = this.#advance(this.#windows, service, newest);
       const hasEvidence = traffic.requests > 0 && sum.requests >= requestsMin;
+      const breach = hasEvidence ? this.#breach(service, row, sum, clusterNow) : null;
+      // What a seldom visited route got during an outage of all routes must not prolong the alert.
+      if (breach !== null) this.#routeWindows.delete(service);
+      const found = breach ?? this.#findFailingRoute(service, row, newest, clusterNow);
       // A member that has just started has not seen the requests that raised the alert.
       const isQuiet = sum.requests < requestsMin && sum.errors === 0 && (hasWatchedLong || this.streaks.has(service));
-      if (hasEvidence) this.see(service, this.#breach(service, row, sum, clusterNow), now);
-      else if (isQuiet) this.see(service, null, now);
+      if (found !== "unknown" && (found !== null || hasEvidence || isQuiet)) this.see(service, found, now);
     }
+  }
+
+  /** "unknown": a route has been failing, and nobody has visited it in this round. An operator's own rules are about whole services. */
+  #findFailingRoute(service: string, row: RoutingRow, newest: Counted, clusterNow: number): Breach | "unknown" | null {
+    if (this.rule.name !== "route-failing" || row.routing.routes.length < 2) return null;
+    const windows: Windows = this.#routeWindows.get(service) ?? new Map();
+    this.#routeWindows.set(service, windows);
+    const verdicts = row.routing.routes.map(routeText).flatMap((route): Breach | "unknown" | [] => {
+      const traffic = trafficOfRoute(newest.traffic, route);
+      const sum = this.#advance(windows, route, { ...newest, traffic });
+      // The service has other visitors, so this route's only one does not speak for them.
+      if (sum.requests < requestsMin || failsForOneClient(sum)) return [];
+      const breach = this.#breach(service, row, sum, clusterNow, route);
+      if (breach === null) return [];
+      return traffic.requests > 0 ? breach : "unknown";
+    });
+    return verdicts.find((verdict) => verdict !== "unknown") ?? verdicts[0] ?? null;
   }
 
   /** In maintenance, visitors get the page that the operator has chosen. */
@@ -71,27 +101,30 @@ export class TrafficEvaluator extends RuleEvaluator {
 
   #forget(service: string): void {
     this.#windows.delete(service);
+    this.#routeWindows.delete(service);
     this.streaks.delete(service);
     this.dueAt = -Infinity;
   }
 
-  #advance(service: string, newest: Counted): readonly Counted[] {
+  /** Returns the sum of the window. */
+  #advance(windows: Windows, key: string, newest: Counted): Traffic {
     const { measure, warning, critical } = this.rule;
     const badShare = measure === "errors" ? (warning ?? critical ?? 100) / 100 : 1 - latencyShare;
     // Other instances serve now, and none has failed a request. So a repair ends the alert also while nobody visits.
     const isOutdated = ({ revision }: Counted): boolean => revision !== newest.revision && newest.traffic.errors === 0;
     const window: Counted[] = [];
     let requests = 0;
-    for (const counted of [newest, ...(this.#windows.get(service) ?? [])]) {
+    for (const counted of [newest, ...(windows.get(key) ?? [])]) {
       if (requests * badShare >= badRequestsMin || newest.at - counted.at > windowMsMax || isOutdated(counted)) break;
       if (counted.traffic.requests > 0) window.push(counted);
       requests += counted.traffic.requests;
     }
-    this.#windows.set(service, window);
-    return window;
+    if (window.length === 0) windows.delete(key);
+    else windows.set(key, window);
+    return window.reduce((total, counted) => addTraffic(total, counted.traffic), noTraffic);
   }
 
-  #breach(service: string, { routing }: RoutingRow, traffic: Traffic, clusterNow: number): Breach | null {
+  #breach(service: string, { routing }: RoutingRow, traffic: Traffic, clusterNow: number, route?: string): Breach | null {
     const { measure, warning = null, critical = null, band = 0 } = this.rule;
     const paths = routing.routes.filter(isHttp).map(({ path }) => path);
     const value = measure === "errors" ? (100 * traffic.errors) / traffic.requests : provenLatencyMs(traffic);
@@ -105,7 +138,12 @@ export class TrafficEvaluator extends RuleEvaluator {
     const name = fullNameOf(this.world, service);
     const { origin, isPlanned = false } = traceWork(this.world, service, clusterNow);
     const finding = (severity: Severity): Finding => ({
-      summary: breachText(this.rule, name, value, this.rule[severity] ?? critical ?? value),
+      summary: breachText(
+        this.rule,
+        route === undefined ? name : `${name} at ${route}`,
+        value,
+        this.rule[severity] ?? critical ?? value,
+      ),
       next: { when: "to see why", command: `aether why ${name}` },
       effect: "visitors",
       origin,

@@ -92,6 +92,18 @@ export function findingsField(
   return findings.length === 0 ? {} : { findings };
 }
 
+/** The nouns whose ids are names of nodes. Their domains import this file, so it cannot import their tables. */
+export const nodeNouns: ReadonlySet<string> = new Set(["agent", "instance", "node", "fence", "host-key", "machine"]);
+
+/** The field `findings` of a node or its entrance. */
+export function nodeFindingsField(world: World, node: string): { readonly findings?: ListedFindings } {
+  if (world.countBy(alerts, "state", "firing") === 0) return {};
+  return findingsField(
+    world,
+    Array.from(nodeNouns, (noun) => [noun, node] as const),
+  );
+}
+
 /** How many subjects it stands for. */
 export const weightOf = ({ subjects }: AlertRow): number => Math.max(1, subjects.length);
 

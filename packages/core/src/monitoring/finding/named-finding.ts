@@ -40,14 +40,17 @@ export function withNames(world: World, noun: string, subject: string, found: Fi
 
 /** Only the first mention is replaced. The rest of a summary may be a program's own words. */
 function nameSubject(world: World, noun: string, subject: string, summary: string): string {
-  const kind = (["workload", "volume"] as const).find((each) => nounsByKind[each].includes(noun));
-  if (kind === undefined) return summary;
   // The summary of a placement or a job names its instance or volume, so the stem is looked for.
   const [stem = subject] = subject.split(".", 1);
-  const name = typableName(world, subject, kind);
+  const name = subjectName(world, noun, subject);
   if (name === subject) return summary;
   // The name of an application's volume does not end as its id does.
   if (!name.endsWith(subject.slice(stem.length))) return summary.replace(subject, name);
   const fullStem = name.slice(0, name.length - subject.length + stem.length);
   return summary.replace(new RegExp(`(?<![\\w./-])${stem}(?![\\w/-])`), fullStem);
+}
+
+export function subjectName(world: World, noun: string, subject: string): string {
+  const kind = (["workload", "volume"] as const).find((each) => nounsByKind[each].includes(noun));
+  return kind === undefined ? subject : typableName(world, subject, kind);
 }

@@ -16,5 +16,9 @@ export function shownServiceState(service: ServiceShown): ServiceShown["state"] 
 }
 
 /** What the instances show now comes first, because a finding's words may be a minute old. */
-export const describeProblem = ({ failing, trouble, findings }: ServiceShown): string | undefined =>
-  failing?.reason ?? trouble ?? findings?.[0]?.summary;
+export function describeProblem({ name, fullName = name, failing, trouble, findings }: ServiceShown): string | undefined {
+  const problem = failing?.reason ?? trouble ?? findings?.[0]?.summary;
+  // It is shown beside the service's name.
+  const prefix = [`${name}: `, `${fullName}: `].find((each) => problem?.startsWith(each));
+  return problem?.slice(prefix?.length);
+}

@@ -30,6 +30,7 @@ import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 import { nodeLost } from "../../cluster/agent/conditions.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { orderByEffect } from "../finding/order.ts";
+import { subjectName } from "../finding/named-finding.ts";
 
 /** What a member knows besides its rows. */
 export interface MemberObservation {
@@ -69,7 +70,10 @@ export function evaluateHealth(world: World, index: number, observation?: Member
       observedReason(world, memberDown, { noun: members.name, id }, describeSilentMember(world, id, quorum.holds)),
     ),
     ...(margin === null ? [] : observedReason(world, quorumMargin, { noun: clusters.name, id: name }, margin)),
-    ...reasonsOfAlerts(audible.map((alert) => withDeletion(world, alert))),
+    ...reasonsOfAlerts(
+      audible.map((alert) => withDeletion(world, alert)),
+      world,
+    ),
   ];
   const alerts = countAlerts(firing);
   const notes = [
@@ -91,8 +95,9 @@ function withDeletion(world: World, alert: AlertShown): AlertShown {
   return { ...alert, summary, next, remedies };
 }
 
-export const reasonsOfAlerts = (audible: readonly AlertShown[]): readonly Reason[] =>
-  [...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(summariseAlerts);
+/** Without `world`, joined alerts are listed by their ids. */
+export const reasonsOfAlerts = (audible: readonly AlertShown[], world?: World): readonly Reason[] =>
+  [...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap((group) => summariseAlerts(group, world));
 
 export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
   const count = (pick: (alert: AlertShown) => boolean) => firing.filter(pick).reduce((sum, alert) => sum + alert.count, 0);
@@ -137,7 +142,7 @@ const separateReasonsMax = 3;
  * The reasons for one rule's alerts; more than a few are merged into one. The worst comes first, so that its remedies are
  * kept. One without a thing of its own comes last.
  */
-function summariseAlerts(group: readonly AlertShown[]): readonly Reason[] {
+function summariseAlerts(group: readonly AlertShown[], world: World | undefined): readonly Reason[] {
   const sorted = orderByEffect(group).toSorted((a, b) => Number(a.thing === null) - Number(b.thing === null));
   const single = sorted.map((alert): Reason => {
     const {
@@ -155,7 +160,9 @@ function summariseAlerts(group: readonly AlertShown[]): readonly Reason[] {
   if (first === undefined || single.length <= separateReasonsMax) return single;
   const count = single.reduce((sum, reason) => sum + reason.count, 0);
   const others = someOf(
-    sorted.slice(1).map(({ subject }) => subject),
+    sorted
+      .slice(1, 1 + separateReasonsMax)
+      .map(({ subject, thing }) => (world && thing ? subjectName(world, thing.noun, subject) : subject)),
     separateReasonsMax,
     count - 1,
   );

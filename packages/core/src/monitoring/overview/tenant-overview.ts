@@ -76,7 +76,13 @@ export class TenantOverviewBuilder {
     const verdict = withStatus({
       ...head,
       quorum: { voters: 0, needed: 0, answering: 0, holds },
-      reasons: [...(holds ? [] : [noLeader]), ...reasonsOfAlerts(firing.filter(({ silenced }) => !silenced))],
+      reasons: [
+        ...(holds ? [] : [noLeader]),
+        ...reasonsOfAlerts(
+          firing.filter(({ silenced }) => !silenced),
+          this.#world,
+        ),
+      ],
       alerts: countAlerts(firing),
     });
     return verdict.status === "healthy" ? { ...verdict, headline: `tenant ${tenantOf(this.#reader)} has no alert` } : verdict;

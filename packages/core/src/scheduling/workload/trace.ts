@@ -3,34 +3,42 @@
  * there to a lost node. It also says whether that service is down for work that an operator has ordered.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { services } from "../../delivery/application/state.ts";
+import { isPreview, services } from "../../delivery/application/state.ts";
 import { activeOf } from "../../delivery/deployment/state.ts";
 import { nodeOrigin, type Trace } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { volumeMigrations } from "../../migration/volume/state.ts";
-import { isOpen, volumeJobs } from "../../storage/job/state.ts";
+import { openMoveOf } from "../../migration/volume/state.ts";
+import { isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
+import { isUnderWay, nodeReboots } from "../../maintenance/reboot/state.ts";
 
 /** A restart, or an update in place, that takes longer is no longer taken for planned. */
 const restartMsMax = 600_000;
 
 export function traceWork(world: World, id: string, now: number): Trace {
   const own = serviceOrWorkload(world, id);
+  return { ...traceService(world, own, now), ...(isPreview(world, own) && { isPlanned: true }) };
+}
+
+function traceService(world: World, own: string, now: number): Trace {
   const down = [...listNeeded(world, own)].findLast((each) => isDown(world, each));
   const root = down ?? own;
   const wanted = wantedWorkloads(world, root);
   const nodes = wanted.flatMap((workload) => nodesOf(world, workload));
-  const lost = nodes.find(({ row }) => row.duty === "on-duty" && row.contact === "lost");
+  const lost = nodes.find(({ id, row }) => row.duty === "on-duty" && row.contact === "lost" && !isDownOnPurpose(world, id));
   if (lost !== undefined) return { origin: nodeOrigin(lost.id) };
   const origin = `service/${root}`;
   if (down === undefined) return { origin };
-  const isDrained = nodes.length > 0 && nodes.every(({ row }) => row.duty === "draining" || row.duty === "decommissioned");
-  return { origin, isPlanned: isDrained || wanted.some((each) => isDataMoving(world, each) || isRestarting(world, each, now)) };
+  const isOffDuty =
+    nodes.length > 0 &&
+    nodes.every(({ id, row }) => row.duty === "draining" || row.duty === "decommissioned" || isWorkedOn(world, id));
+  return { origin, isPlanned: isOffDuty || wanted.some((each) => isDataMoving(world, each) || isRestarting(world, each, now)) };
 }
 
 /** The service or workload itself, then what it uses, and so on. */
@@ -67,11 +75,15 @@ function nodesOf(world: World, { id }: Workload) {
   return [...new Set([...stored, ...placed.values()])].flatMap((node) => world.get(agents, node) ?? []);
 }
 
+/** A reboot puts its node on duty before the instances are back. Each of its states has a deadline. */
+const isWorkedOn = (world: World, node: string): boolean =>
+  isUnderWay(world.get(nodeReboots, node)?.row) || isDownOnPurpose(world, node);
+
 const isDataMoving = (world: World, workload: Workload): boolean =>
   volumesOfWorkload(world, workload.id).some(
     ({ id }) =>
-      world.by(volumeJobs, "volume", id).some(({ row }) => isOpen(row) && row.task.kind === "restore") ||
-      world.by(volumeMigrations, "volume", id).some(({ row }) => row.commit === null),
+      world.by(volumeJobs, "volume", id).some(({ row }) => isOpen(row) && replacesData(row.task)) ||
+      openMoveOf(world, id) !== undefined,
   );
 
 function isRestarting(world: World, { at, row }: Workload, now: number): boolean {

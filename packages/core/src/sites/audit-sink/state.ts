@@ -26,6 +26,12 @@ export function auditGate(world: World, now: number): { readonly why: string; re
   return name === undefined ? null : { why: `the audit sink ${name} lags`, command: "aether cluster audit sink list" };
 }
 
+/** When `auditGate` closes, unless the sinks catch up. */
+export const auditGateTimes = (world: World): readonly number[] =>
+  [...world.all(auditSinks)].flatMap(({ row }) =>
+    row.spec.gate && row.behindSince !== null ? row.behindSince + row.spec.maxLagMs : [],
+  );
+
 export function evolveSink(row: SinkRow | undefined, event: SinkEvent, { index, at }: EventContext): SinkRow | undefined {
   if (event.type === "AuditSinkSet") {
     const { spec } = event;

@@ -15,7 +15,7 @@ import { observeReceipt, orderStep } from "../../maintenance/operation/steps.ts"
 import { companionsOf } from "../../maintenance/operation/together.ts";
 import { ProtectionBegun, ProtectionEnded } from "../../maintenance/protection/events.ts";
 import { protections } from "../../maintenance/protection/state.ts";
-import { auditGate } from "../audit-sink/state.ts";
+import { auditGate, auditGateTimes } from "../audit-sink/state.ts";
 import { findObstacle, findOtherWork } from "./gates.ts";
 import { armWithinMs, bondFlipKind, type FlipOrder } from "./protocol.ts";
 import { FlipSpec } from "./spec.ts";
@@ -145,6 +145,7 @@ export const bondFlip: Kind<FlipSpec> = {
   together: true,
   needsTwoPeople: () => true,
   blocker: (world, _spec, now) => auditGate(world, now),
+  blockerTimes: auditGateTimes,
   steps: [stage, arm, flip, confirm, persist],
   commitPoint: confirm.name,
   wayBack: [revert],

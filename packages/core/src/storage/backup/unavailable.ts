@@ -13,6 +13,7 @@ import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { isDataGone } from "./gone-data.ts";
 import { catalogOf } from "./state.ts";
 import { volumes } from "../volume/state.ts";
+import { isPreview } from "../../delivery/application/state.ts";
 
 export const volumeUnavailable: Condition = {
   name: "volume-unavailable",
@@ -60,6 +61,7 @@ function describeStranded(world: World, id: string, node: string, user: Workload
     next: recoveryRemedy(world, node) ?? { when: "to see what is left", command: `aether volume show ${id}` },
     origin: nodeOrigin(node),
     needsPerson: true,
+    ...(isPreview(world, service) && { severity: "warning" }),
     ...(hasReadyInstance && { severity: "warning", effect: "redundancy" }),
   };
 }

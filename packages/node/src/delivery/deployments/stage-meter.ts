@@ -27,7 +27,10 @@ export async function readStages(
 
 /** A stage's first readings go into the log. */
 const withoutPaths = (readings: readonly TrafficReading[]): readonly TrafficReading[] =>
-  readings.map(({ entrance, sides }) => ({ entrance, sides: sides.map(({ failedPaths: _paths, ...counts }) => counts) }));
+  readings.map(({ entrance, sides }) => ({
+    entrance,
+    sides: sides.map(({ failedPaths: _paths, routes: _routes, ...counts }) => counts),
+  }));
 
 export class StageMeter {
   readonly #meter: TrafficMeter;

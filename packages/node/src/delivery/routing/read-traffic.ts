@@ -13,10 +13,10 @@ const routingsPerQuestion = 25;
 const isReading = Schema.is(Schema.Array(SideReading));
 
 export function trafficReader(world: World, ask: (question: Question) => Promise<readonly Reply[]>): ReadTraffic {
-  return async (routings) => {
+  return async (routings, detail = "by-client") => {
     const names = liveEntrances(world);
     if (names.length === 0 || routings.length === 0) return [];
-    const marks = supports(world, "clientCounts") ? [byClientMark] : [];
+    const marks = detail === "by-client" && supports(world, "clientCounts") ? [byClientMark] : [];
     const asked = Array.from({ length: Math.ceil(routings.length / routingsPerQuestion) }, (_, at) => {
       const body = [...routings.slice(at * routingsPerQuestion, (at + 1) * routingsPerQuestion), ...marks];
       return ask({ names, topic: trafficTopic, body, withinMs }).catch(() => []);

@@ -42,8 +42,9 @@ export function evaluatorControllers({
           wake();
         }),
         onTraffic?.((round, at) => {
+          const dueBefore = evaluator.dueAt(shared.isLeading);
           evaluator.takeTraffic(round, timers.now(), at);
-          wake();
+          if (evaluator.dueAt(shared.isLeading) < dueBefore) wake();
         }),
         onReports((reports) => evaluator.takeReports(reports, timers.now()) && wake()),
       ];

@@ -2,90 +2,21 @@
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { formatClosure } from "@aether/core/internal/delivery/routing/closure";
-import { addTraffic, latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/traffic";
+import { noTraffic } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { listFindings } from "@aether/core/internal/monitoring/finding/list";
-import { shownServiceState, shownState } from "@aether/core/internal/monitoring/finding/shown-state";
+import { shownState, describeProblem } from "@aether/core/internal/monitoring/finding/shown-state";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
-import { registry } from "@aether/core/internal/registry";
 import { VolumeBound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
-import { makeLog } from "../../base/process/log.ts";
-import { Runner } from "../../cluster/runner/runner.ts";
-import { serviceText, Site } from "../../delivery/deployments/testing/site.ts";
-import type { TrafficListener } from "../telemetry/traffic-history.ts";
-import { evaluatorControllers } from "./evaluator-controllers.ts";
-
-const database =
-  '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nports = [{ name = "sql", protocol = "tcp" }]\n' +
-  'volumes = [{ name = "data", path = "data", size = "1MiB" }]\n';
-const withDatabase = serviceText(1, 'uses = ["db"]') + database;
-const ignore = () => (): void => undefined;
-
-class WatchedSite extends Site {
-  #onTraffic: TrafficListener | undefined;
-
-  constructor() {
-    super();
-    const { store, clock } = this;
-    const onTraffic = (listener: TrafficListener) => {
-      this.#onTraffic = listener;
-      return ignore();
-    };
-    const controllers = evaluatorControllers({
-      registry,
-      timers: clock,
-      samples: { onRound: ignore },
-      onReports: ignore,
-      onTraffic,
-    });
-    void new Runner(controllers, { node: "n1", store, timers: clock, clock, log: makeLog(ignore(), () => new Date(0)) });
-    // The instances of a lost node are replaced while the entrance still lists them, which `Site` takes for a fault.
-    this.onEntry = ignore();
-    for (const node of ["a1", "a2", "edge"]) this.reportAgent(node, { version: "0.8.0", level: 8 });
-    this.reportEntrance("serving");
-  }
-
-  get findings(): readonly string[] {
-    return listFindings(this.world, operator).map(({ id, severity }) => `${id} ${severity}`);
-  }
-
-  stateOf(service: string): string {
-    return shownServiceState(showService(this.world, this.world.get(services, service)!, this.clock.now()));
-  }
-
-  reportEntrance(phase: string, message = ""): void {
-    expect(this.receipt("edge", "ReportEntrance", "edge", { phase, proxy: "builtin", host: "192.0.2.1", message }).ok).toBe(true);
-  }
-
-  /** Rounds of 10 s, in each of which `web` gets this traffic. */
-  async visit(rounds: number, ...traffic: readonly Traffic[]): Promise<void> {
-    for (let round = 0; round < rounds; round++) {
-      this.#onTraffic?.(new Map([["web", traffic.reduce((sum, each) => addTraffic(sum, each), noTraffic)]]), this.clock.now());
-      await this.pass(10_000);
-    }
-  }
-}
-
-function client(group: number, requests: number, { errors = 0, path = "/", ms = 4 } = {}): Traffic {
-  const own = { requests, errors, latency: noTraffic.latency.with(latencyBucket(ms), requests), hung: 0 };
-  const clients = Array.from({ length: 8 }, (_, place) => (place === group ? own : { ...noTraffic, hung: 0 }));
-  return { ...noTraffic, ...own, clients, failedPaths: errors > 0 ? [path] : [] };
-}
-
-const failing = client(0, 10, { errors: 10 });
-
-async function serving(text = serviceText(1)): Promise<WatchedSite> {
-  const site = new WatchedSite();
-  await site.deploy(text);
-  await site.pass(70_000);
-  expect(site.world.count(alerts)).toBe(0);
-  return site;
-}
+import { serviceText } from "../../delivery/deployments/testing/site.ts";
+import { rosterRoutes } from "@aether/core/internal/maintenance/nodes/routes";
+import { entranceRoutes } from "@aether/core/internal/delivery/ingress/routes";
+import { client, failing, serving, WatchedSite, withDatabase } from "./testing/watched-site.ts";
 
 describe("requests", () => {
   it("that fail make the site failing in every view, from their onset until they succeed", async () => {
@@ -184,6 +115,7 @@ describe("routes", () => {
     expect(listFindings(site.world, { name: "ada@acme", role: "viewer" })).toMatchObject([
       { id: "route-closed:web", summary: expect.stringMatching(/web.example.com.* is closed.*line 1 has a hash$/) },
     ]);
+    expect(describeProblem(showService(site.world, site.world.get(services, "web")!, site.clock.now()))).toMatch(/^the route /);
     expect(listFindings(site.world, { name: "bob@rival", role: "viewer" })).toEqual([]);
     site.reportEntrance("serving");
     await site.pass(2_000);
@@ -199,6 +131,10 @@ describe("routes", () => {
     await site.contact("edge", "lost");
     await site.pass(65_000);
     expect(site.findings).toEqual(["routes-unserved:web critical", "node-lost:edge warning"]);
+    const asked = { caller: operator, query: { role: "agent" } } as never;
+    const findings = [{ rule: "node-lost" }];
+    expect(rosterRoutes.routes.list.list?.show(site.world, "edge", asked, site.world)).toMatchObject({ findings });
+    expect(entranceRoutes.routes.list.read?.(site.world, asked)).toMatchObject({ entrances: [{ state: "lost", findings }] });
     await site.contact("edge", "reachable");
     await site.order("DrainAgent", "edge", { reason: "" });
     site.reportEntrance("waiting", "the node is drained");
@@ -271,4 +207,48 @@ it("a service in a crash loop stays down through its moments of readiness", asyn
   expect(site.findings).toEqual(["service-down:web critical"]);
   await site.pass(15_000);
   expect(site.findings).toEqual([]);
+});
+
+describe("a quiet route beside a busy one", () => {
+  const twoRoutes = serviceText(1).replace('.com" }', '.com" }, { host = "pay.example.com" }');
+  const busy = client(7, 1_000);
+  function paying(group: number, errors: number): Traffic {
+    const inGroup = (count: number) => Array.from({ length: 8 }, (_, place) => (place === group ? count : 0));
+    const counts = {
+      route: "pay.example.com/",
+      requests: 5,
+      errors,
+      requestsByClient: inGroup(5),
+      errorsByClient: inGroup(errors),
+    };
+    return { ...client(group, 5, { errors }), routes: [counts] };
+  }
+
+  it("is a finding from its failure until it serves, also while only the other is visited", async () => {
+    const site = await serving(twoRoutes);
+    await site.visit(3, busy, paying(0, 5), paying(1, 5));
+    await site.visit(8, busy);
+    expect(listFindings(site.world, operator)).toMatchObject([
+      { severity: "critical", summary: "the error rate of shop/web at pay.example.com/ has reached 100% (limit 50%)" },
+    ]);
+    await site.visit(1, busy, paying(0, 0), paying(1, 0));
+    expect(site.findings).toEqual([]);
+  });
+
+  it("pages nobody for one visitor, or for one burst", async () => {
+    const site = await serving(twoRoutes);
+    await site.visit(6, busy, paying(0, 5));
+    await site.visit(1, busy, paying(0, 5), paying(1, 5));
+    await site.visit(6, busy);
+    expect(site.world.count(alerts)).toBe(0);
+  });
+});
+
+it("health lists alike services by the names that their owners know", async () => {
+  const site = await serving();
+  for (const name of ["maps", "news", "pay"])
+    await site.deploy(`name = "${name}"\n${serviceText(1).replace("web.", `${name}.`).replace("= 4", "= 1")}`);
+  site.reportEntrance("failed");
+  await site.pass(35_000);
+  expect(evaluateHealth(site.world, 1).reasons[0]?.summary).toContain("likewise news/web, pay/web");
 });

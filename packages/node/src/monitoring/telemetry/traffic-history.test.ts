@@ -63,3 +63,27 @@ it("many services take turns, and their series have no gaps", async () => {
   expect(asked).toEqual([250, 50, 250, 50, 250, 50]);
   expect(last(5, "s7").requests).toEqual([10, 10, 10, 10, null]);
 });
+
+it("a service with errors is read in every round, until they end", async () => {
+  const { world, round, asked } = shop();
+  world.apply(Array.from({ length: 299 }, (_, at) => RoutingSet.of(`s${at}`, { revision: 1, routing: canary })));
+  for (const errors of [0, 0, 10, 20, 20, 20]) await round(reading("a", errors, errors, "s7"));
+  expect(asked).toEqual([250, 50, 250, 51, 250, 50]);
+});
+
+it("an idle service is asked only for its totals, and its next visitor is counted in the same round", async () => {
+  const asked: string[] = [];
+  let requests = 50;
+  const history = new TrafficHistory(shop().world, async (names, detail = "by-client") => {
+    if (names.length === 0) return [];
+    asked.push(detail);
+    const byClient = detail === "by-client" && { clients: [{ ...noTraffic, requests, hung: 0 }] };
+    return [{ entrance: "a", sides: reading("a", requests).sides.map((side) => ({ ...side, ...byClient })) }];
+  });
+  for (const step of [1, 2, 3]) await history.round(t0 + step * 10_000);
+  requests += 10;
+  await history.round(t0 + 40_000);
+  expect(asked).toEqual(["by-client", "totals", "totals", "totals", "by-client"]);
+  expect(history.series("shop", t0 + 40_000, 30_000).requests).toEqual([0, 0, 1]);
+  expect(history.totalOf("shop", canary.tenant)).toMatchObject({ requests: 10, clients: [{ requests: 10 }] });
+});

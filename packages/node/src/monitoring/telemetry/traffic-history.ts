@@ -7,6 +7,7 @@ import {
   noTraffic,
   TrafficMeter,
   type ReadTraffic,
+  type TrafficReading,
 } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
@@ -30,6 +31,8 @@ interface Kept {
   readonly readAt: Map<string, number>;
   /** All that this member has seen the entrances count. */
   total: Traffic;
+  /** Its `describeTotals`, while nobody visits it. */
+  idleTotals?: string | undefined;
 }
 
 export class TrafficHistory {
@@ -39,6 +42,8 @@ export class TrafficHistory {
   readonly #listeners = new Set<TrafficListener>();
   /** The routings that have not been read in this pass over all of them. */
   #waiting: string[] = [];
+  /** The routings with failed requests at their last reading. They do not wait for their turn, so that an alert comes within a minute. */
+  #failing: readonly string[] = [];
 
   constructor(world: World, read: ReadTraffic) {
     this.#world = world;
@@ -53,10 +58,13 @@ export class TrafficHistory {
 
   async round(at: number): Promise<void> {
     if (this.#waiting.length === 0) await readTurns.run(this.#beginPass());
-    const names = this.#waiting.splice(0, routingsPerRound);
-    const readings = await this.#read(names);
-    const round = new Map<string, Traffic>();
-    for (const name of names) {
+    const names = [...new Set([...this.#waiting.splice(0, routingsPerRound), ...this.#failing])];
+    const idle = await this.#advanceIdle(names, at);
+    const active = names.filter((name) => !idle.has(name));
+    const readings = await this.#read(active);
+    const totals = describeTotals(readings);
+    const round = new Map(Array.from(idle, (name) => [name, noTraffic]));
+    for (const name of active) {
       if (readTurns.due) await readTurns.next();
       const kept = this.#kept.get(name);
       if (kept === undefined) continue;
@@ -73,11 +81,14 @@ export class TrafficHistory {
         for (const side of sides.values()) perSecond = addTraffic(perSecond, side, 1_000 / (at - before));
         since = Math.max(since, before);
       }
+      const isIdle = counted.clients !== undefined && counted.requests === 0 && (counted.waiting ?? 0) === 0;
+      kept.idleTotals = isIdle ? totals.get(name) : undefined;
       kept.total = addTraffic(kept.total, counted);
       if (since > -Infinity) kept.series.add(since, at, figuresOf(perSecond));
       // An entrance's first reading only sets its start, and says nothing of the service.
       if (since > -Infinity || readings.length === 0) round.set(name, counted);
     }
+    this.#failing = [...round].flatMap(([name, { errors, unanswered = 0 }]) => (errors + unanswered > 0 ? name : []));
     for (const listener of this.#listeners) listener(round, at);
   }
 
@@ -95,6 +106,24 @@ export class TrafficHistory {
     const kept = this.#kept.get(service);
     const row = this.#world.get(routings, service)?.row;
     return row?.routing.tenant === tenant && row.created === kept?.created ? kept.total : undefined;
+  }
+
+  /** Counts by client are several times as large as totals. So idle services are only asked whether their totals have moved. */
+  async #advanceIdle(names: readonly string[], at: number): Promise<ReadonlySet<string>> {
+    const asked = names.filter((name) => this.#kept.get(name)?.idleTotals !== undefined);
+    const readings = asked.length === 0 ? [] : await this.#read(asked, "totals");
+    const totals = describeTotals(readings);
+    const idle = new Set<string>();
+    for (const name of asked) {
+      if (readTurns.due) await readTurns.next();
+      const kept = this.#kept.get(name);
+      if (kept === undefined || kept.idleTotals !== totals.get(name)) continue;
+      idle.add(name);
+      const since = Math.max(...kept.readAt.values());
+      if (since < at) kept.series.add(since, at, figuresOf({ ...noTraffic, clientErrors: 0 }));
+      for (const { entrance } of readings) kept.readAt.set(entrance, at);
+    }
+    return idle;
   }
 
   *#beginPass(): Generator<void, void, undefined> {
@@ -123,4 +152,13 @@ function figuresOf(perSecond: Traffic): readonly (number | null)[] {
   };
   const { requests, errors, clientErrors = null, unanswered = 0, waiting = 0 } = perSecond;
   return [requests, errors, quantile(0.5), quantile(0.95), clientErrors, Math.max(0, unanswered + waiting)];
+}
+
+/** By routing, a text that changes with every request at any entrance. */
+function describeTotals(readings: readonly TrafficReading[]): ReadonlyMap<string, string> {
+  const totals = new Map<string, string>();
+  for (const { entrance, sides } of readings)
+    for (const { routing, side, series, requests, unanswered, waiting } of sides)
+      totals.set(routing, [totals.get(routing), entrance, side, series, requests, unanswered, waiting].join(" "));
+  return totals;
 }

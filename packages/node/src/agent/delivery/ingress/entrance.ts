@@ -97,6 +97,7 @@ export class Entrance implements Work {
     const compared = await this.#sharedErrors.addTo(counted, this.#applied?.table.routings ?? {});
     return sumOverParts(
       compared.map(({ failures, ...reading }) => ({ ...reading, ...(failures && { failedPaths: listFailedPaths(failures) }) })),
+      this.#applied?.table.routings,
     );
   }
 

@@ -6,7 +6,7 @@ import { addTraffic } from "@aether/core/internal/delivery/routing/counters";
 import { routeText } from "@aether/core/internal/delivery/routing/plan";
 import type { Route, Routing, Side, Target } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
-import type { ProxyRouting } from "./ports.ts";
+import type { ProxyRouting, ProxyTable } from "./ports.ts";
 
 /** No routing's id has a slash. */
 export const serviceOfPart = (part: string): string => part.split("/", 1).join("");
@@ -43,13 +43,24 @@ function sideFor({ name, weight, instances, http2 }: Side, target: Target | unde
 }
 
 /** One reading for each side. It has the series of the first part, since a proxy starts the counts of all parts again at once. */
-export function sumOverParts(readings: readonly SideReading[]): readonly SideReading[] {
+export function sumOverParts(readings: readonly SideReading[], parts: ProxyTable["routings"] = {}): readonly SideReading[] {
   const sums = new Map<string, SideReading>();
   const firstPartsFirst = readings.toSorted((a, b) => Number(a.routing.includes("/")) - Number(b.routing.includes("/")));
-  for (const reading of firstPartsFirst) {
-    const routing = serviceOfPart(reading.routing);
+  const split = new Set(readings.flatMap(({ routing }) => (routing.includes("/") ? serviceOfPart(routing) : [])));
+  for (const part of firstPartsFirst) {
+    const routing = serviceOfPart(part.routing);
+    const reading = split.has(routing) ? withOnlyRoute(part, parts[part.routing]?.routes ?? []) : part;
     const sum = sums.get(`${routing} ${reading.side}`);
     sums.set(`${routing} ${reading.side}`, sum === undefined ? { ...reading, routing } : { ...sum, ...addTraffic(sum, reading) });
   }
   return [...sums.values()];
+}
+
+/** The counters of a part with one route are that route's, in either proxy. A member that asks for no `clients` knows no `routes`. */
+function withOnlyRoute(reading: SideReading, [route, ...others]: readonly Route[]): SideReading {
+  const { requests, errors, clients } = reading;
+  if (route === undefined || others.length > 0 || clients === undefined) return reading;
+  const requestsByClient = clients.map((client) => client.requests);
+  const errorsByClient = clients.map((client) => client.errors);
+  return { ...reading, routes: [{ route: routeText(route), requests, errors, requestsByClient, errorsByClient }] };
 }

@@ -1,5 +1,5 @@
 /** One pool's counts by client, and its failed requests. `haproxy/counters.ts` gets the same from HAProxy. */
-import { clientGroups } from "@aether/core/internal/delivery/routing/bounds";
+import { clientGroups, countedRoutesMax } from "@aether/core/internal/delivery/routing/bounds";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
 import { rememberedMs, requestCharsMax } from "../failed-requests.ts";
@@ -26,6 +26,14 @@ export type Outcome =
   /** The instance took the request, and gave no valid answer. */
   | { readonly kind: "broken" };
 
+const newRouteCounts = (route: string) => ({
+  route,
+  requests: 0,
+  errors: 0,
+  requestsByClient: Array.from({ length: clientGroups }, () => 0),
+  errorsByClient: Array.from({ length: clientGroups }, () => 0),
+});
+
 export class ClientCounts {
   readonly #groups = Array.from({ length: clientGroups }, () => ({
     requests: 0,
@@ -35,24 +43,29 @@ export class ClientCounts {
   }));
   /** The oldest first. */
   readonly #failures = new Map<string, { readonly count: number; readonly until: number }>();
+  readonly #routes = new Map<string, ReturnType<typeof newRouteCounts>>();
   #clientErrors = 0;
 
-  read(): Pick<ProxyReading, "clients" | "clientErrors" | "failures"> {
+  read(): Pick<ProxyReading, "clients" | "clientErrors" | "failures" | "routes"> {
     for (const [request, { until }] of this.#failures) if (until < performance.now()) this.#failures.delete(request);
     return {
       clients: this.#groups,
       clientErrors: this.#clientErrors,
       failures: Array.from(this.#failures, ([request, { count }]) => ({ request, count })),
+      ...(this.#routes.size > 0 && { routes: [...this.#routes.values()] }),
     };
   }
 
   /** The request counts as hung until the returned function is given an answer. */
-  begin(address: string, request: string): (outcome: Outcome) => void {
-    const group = this.#groups[clientGroupOf(address)]!;
+  begin(address: string, request: string, route?: string): (outcome: Outcome) => void {
+    const client = clientGroupOf(address);
+    const group = this.#groups[client]!;
     group.hung++;
     return (outcome) => {
       group.requests++;
-      if (outcome.kind === "broken" || outcome.status >= 500) group.errors++;
+      const hasFailed = outcome.kind === "broken" || outcome.status >= 500;
+      if (hasFailed) group.errors++;
+      if (route !== undefined) this.#countRoute(route, client, hasFailed);
       if (outcome.kind === "broken") return;
       group.hung--;
       const bucket = latencyBucket(Math.round(outcome.latencyMs));
@@ -60,6 +73,19 @@ export class ClientCounts {
       if (outcome.status >= 500) this.#remember(request.slice(0, requestCharsMax));
       else if (outcome.status >= 400) this.#clientErrors++;
     };
+  }
+
+  /** A route is counted from its first error on, so healthy routes add nothing to a reading. */
+  #countRoute(route: string, client: number, hasFailed: boolean): void {
+    if (hasFailed && !this.#routes.has(route) && this.#routes.size < countedRoutesMax)
+      this.#routes.set(route, newRouteCounts(route));
+    const counts = this.#routes.get(route);
+    if (counts === undefined) return;
+    counts.requests++;
+    counts.requestsByClient[client]!++;
+    if (!hasFailed) return;
+    counts.errors++;
+    counts.errorsByClient[client]!++;
   }
 
   #remember(request: string): void {

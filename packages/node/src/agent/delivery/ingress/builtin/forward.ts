@@ -59,6 +59,7 @@ function countRequest({ method, headers, url }: IncomingMessage, destination: De
   const end = destination.pool.clients.begin(
     destination.visitorAddress ?? "",
     `${method} ${headers.host ?? ""} ${destination.url ?? url}`,
+    destination.route,
   );
   return {
     answered(pool: Pool, status: number, latencyMs: number): void {

@@ -36,6 +36,7 @@ interface Service extends Plan {
   readonly pools: ReadonlyMap<string, Pool>;
   readonly limits: Limits;
   readonly isHttp2: boolean;
+  readonly hasSeveralRoutes: boolean;
 }
 
 /** An answer that the proxy gives itself, without asking an instance. */
@@ -58,6 +59,8 @@ export interface Destination {
   /** The forwarding headers: names and values in turn. */
   readonly forwarding?: readonly string[];
   readonly visitorAddress?: string;
+  /** The `routeText`, if other routes lead to the same pool. */
+  readonly route?: string | undefined;
   /** The request's host, which an instance that speaks HTTPS is asked for (SNI). */
   readonly serverName?: string;
   /** The header Authorization holds the route's password, which the instance does not get. */
@@ -108,6 +111,7 @@ export class Router {
         pools,
         limits: this.#limits,
         isHttp2: usesHttp2(routing),
+        hasSeveralRoutes: routing.routes.length > 1,
         salt: routing.sticky === null || plan.shares.length <= 1 ? null : digestOf(routing.sticky),
       };
       for (const route of routing.routes) {
@@ -159,6 +163,7 @@ export class Router {
       url,
       forwarding,
       visitorAddress: address,
+      route: service.hasSeveralRoutes ? routeText(route) : undefined,
       serverName: name,
       hidesAuthorization: check?.gate.credentials !== undefined,
       errorPage,
