@@ -68,7 +68,7 @@ export const rentedSuites: readonly Suite[] = [
   },
   {
     name: "why",
-    about: "thirty planted faults, from a typo to a broken tunnel, and the first answer of aether why to each",
+    about: "forty planted faults, from a typo to a broken tunnel, and the first answer of aether why to each",
     image: "rented",
     cost: "core",
     process: ["packages/cli/src/monitoring/why"],

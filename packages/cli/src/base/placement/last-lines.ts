@@ -3,4 +3,6 @@ import type { LastLinesShown } from "@aether/core/internal/workloads/placement/f
 import { printable } from "../terminal/printable.ts";
 
 export const formatLastLines = (shown: LastLinesShown | undefined): readonly string[] =>
-  shown === undefined ? [] : [`the last lines of ${shown.instance}:`, ...shown.lines.map((line) => `  | ${printable(line)}`)];
+  shown === undefined
+    ? []
+    : [`the last lines of ${shown.fullName ?? shown.instance}:`, ...shown.lines.map((line) => `  | ${printable(line)}`)];

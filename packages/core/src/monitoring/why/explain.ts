@@ -7,6 +7,7 @@ import { serviceIdOf, workloadsOf } from "../../network/status/refusals.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { scopedNamesIn } from "../../workloads/names/names.ts";
+import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { splitEnding } from "../../workloads/names/words.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
@@ -82,6 +83,7 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
   // What ends in the same cause is no further finding.
   const ends = new Set([gravest?.links.at(-1)?.index ?? gravest?.links.at(-1)?.text]);
   const others = rest.filter(({ links }) => ends.size < ends.add(links.at(-1)?.index ?? links.at(-1)?.text).size);
+  const lastLines = first?.lastLines;
   const withRelation = (relation: Link["relation"]) => (each: Link) => ({ ...each, relation });
   return {
     index,
@@ -90,7 +92,10 @@ export function explain({ thing, index, ...given }: Question): Why | Rejection {
     ...(isExplained && { certainty: first.isLikely === true ? "likely" : "proven" }),
     ...(note !== undefined && { note }),
     chain: [...chain.slice(0, 1).map(withRelation("symptom")), ...chain.slice(1)],
-    lastLines: first?.lastLines ?? null,
+    lastLines:
+      lastLines === undefined
+        ? null
+        : { ...lastLines, fullName: fullNameOfPart(inquiry.world, lastLines.instance) ?? lastLines.instance },
     undo: first?.undo ?? null,
     next: first?.undo === undefined ? (first?.next ?? null) : null,
     coincidences: coincidences.map(withRelation("coincidence")),
@@ -111,8 +116,8 @@ const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): reado
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
   const suspect = findCause(things, { at: inquiry.now, workedUntil: 0 }, [], inquiry);
   if (suspect === undefined) return undefined;
-  const chain = suspect.links.map(({ relation, text }) => `${relation} ${text}`).join(", ");
-  return `if it misbehaves all the same, that is ${chain}`;
+  const chain = suspect.links.map(({ relation, text }, at) => (at === 0 ? text : `${relation} ${text}`)).join(", ");
+  return `if it misbehaves all the same, look here first: ${chain}`;
 }
 
 /** Of mild findings the newest comes first: a release that was taken back last week is not what the person is asking about. */

@@ -212,6 +212,8 @@ const workloadOrder =
   (weight: number, what: string, wanted: string): Reader =>
   (logged, inquiry) => {
     const row = inquiry.world.get(workloads, logged.event.id)?.row;
+    // An application's job is created as stopped.
+    if (row?.created === logged.index) return undefined;
     const counts = row?.wanted === wanted && row.spec.service === undefined && logged.actor.role !== "member";
     const explanation = describe(logged, inquiry, `${workName(logged.event.id, inquiry)} ${what}`);
     return { weight: counts ? weight : weights.none, explanation };
@@ -257,7 +259,6 @@ const readers: Readonly<Record<string, Reader>> = {
   FenceRequested: ofNode("was fenced"),
   PowerRequested: plain(weights.restart, ({ id, action }) => `node ${id} was switched (${String(action)})`),
   NodeTrialBegun: ofNode("began to try a new system", weights.interference),
-  EntranceOpened: plain(weights.restart, ({ id }) => `the entrance on ${id} was opened, or got other settings`),
   TargetEnded: plain(weights.interference, (event, { world }) => {
     const [id = "", node] = event.id.split("/");
     return `${world.get(operations, id)?.row.kind ?? "operation"} ${id} ended on node ${node}: ${String(event["outcome"])}`;

@@ -50,6 +50,7 @@ import {
   listSecretChanges,
   listUnmetNeeds,
   secretName,
+  withOutsideRival,
 } from "./needs.ts";
 import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } from "./node-rules.ts";
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
@@ -104,7 +105,8 @@ export function explainInstance(workload: Workload, placement: Placement, inquir
   );
   const cause = firstOf(instanceRules, { workload, placement, template, course, message }, inquiry);
   const lastLines = cause?.lastLines ?? showLastLines([placement]);
-  if (cause !== undefined) return { ...because(notBefore(symptom, cause), cause, gravity), lastLines };
+  if (cause !== undefined)
+    return { ...because(notBefore(symptom, cause), withOutsideRival(cause, template), gravity), lastLines };
   return {
     ...unknown(symptom, `aether logs ${instanceName(inquiry, placement)}`),
     gravity,

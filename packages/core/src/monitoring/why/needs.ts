@@ -186,6 +186,16 @@ export function describeOutside(template: Template): string {
   return `the likeliest cause is one that the cluster does not record: ${service}, a file on the host, or the program's own data`;
 }
 
+/** An outside service can fail at any moment without an entry, so it is a rival of every change that is only likely. */
+export function withOutsideRival(cause: Explanation, template: Template): Explanation {
+  const variables = listOutsideAddresses(template).map(({ variable }) => variable);
+  if (cause.isLikely !== true || cause.cause !== "change" || variables.length === 0) return cause;
+  return {
+    ...cause,
+    note: `first check the outside service in ${variables.slice(0, 3).join(" or ")}: the cluster would not see it fail`,
+  };
+}
+
 /** A connection of this service or workload that the private network has refused. */
 export function explainRefusal(id: string, { world, caller }: Inquiry): Explanation | undefined {
   const name = fullNameOf(world, id);

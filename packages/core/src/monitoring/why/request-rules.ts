@@ -3,7 +3,7 @@ import type { Side } from "../../delivery/application/sides.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { because, countsMs, link, notBefore, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { circumstantial } from "./evidence.ts";
-import { afterStopOfNeed, describeOutside, listFailingNeeds, nodesOf } from "./needs.ts";
+import { afterStopOfNeed, describeOutside, listFailingNeeds, nodesOf, withOutsideRival } from "./needs.ts";
 import { findCause } from "./suspects.ts";
 
 /** One step of the series, in which somebody has asked. The counts are per second. */
@@ -83,7 +83,7 @@ export function explainRequests(
   const cause = findCause([effect.thing], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
   const gravity = isFresh && !symptom.mustBeNew ? undefined : "partial";
   if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
-  return because(notBefore(effect, cause), cause, gravity);
+  return because(notBefore(effect, cause), withOutsideRival(cause, template), gravity);
 }
 
 function readSteps(service: string, { trafficOf }: Inquiry): readonly Step[] {

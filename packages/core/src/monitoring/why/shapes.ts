@@ -30,7 +30,7 @@ export const Why = named(
     cause: Schema.Literals(["change", "fault", "unknown", "none"]),
     /** Whether the log proves each link, or one is only the likeliest. Absent if no cause is named. */
     certainty: Schema.optionalKey(Schema.Literals(["proven", "likely"])),
-    /** Where to search if no cause is named. */
+    /** Where to search if no cause is proven. */
     note: Schema.optionalKey(Text),
     chain: Schema.Array(Link),
     lastLines: NullOr(LastLinesShown),

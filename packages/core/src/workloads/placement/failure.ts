@@ -6,7 +6,13 @@ import type { Placement } from "./state.ts";
 /** How an instance's log ended when it failed, with its secrets masked. `aether logs WORKLOAD` has the rest. */
 export const LastLinesShown = named(
   "LastLines",
-  Schema.Struct({ instance: Schema.String, workload: Schema.String, lines: Schema.Array(Schema.String) }),
+  Schema.Struct({
+    instance: Schema.String,
+    /** Of the instance, with its application. */
+    fullName: Schema.optionalKey(Schema.String),
+    workload: Schema.String,
+    lines: Schema.Array(Schema.String),
+  }),
 );
 export type LastLinesShown = typeof LastLinesShown.Type;
 

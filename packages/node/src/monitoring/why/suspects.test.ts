@@ -62,6 +62,8 @@ describe("a healthy service that has changed", () => {
     expect(await site.chain("web")).toMatch(
       /most likely release 2 of shop\/db .* \(it uses shop\/api, which uses shop\/db\)\nby ops\nundo: aether app rollback shop\/db$/,
     );
+    site.keepLines("web-r1", "oops");
+    expect((await site.ask("web")).lastLines?.fullName).toMatch(/^shop\/web-r1\.\d$/);
     await site.deploy(shop(3));
     expect(await site.chain("web")).toContain("most likely release 2 of shop/db");
   });
@@ -106,7 +108,11 @@ it("takes a changed variable for proven only if the program names it, and names 
   await site.pass(120_000);
   await run("b");
   await site.fail("web", exited(1));
-  expect(await site.ask("web")).toMatchObject({ cause: "change", certainty: "likely" });
+  expect(await site.ask("web")).toMatchObject({
+    cause: "change",
+    certainty: "likely",
+    note: expect.stringContaining("outside service in PAY"),
+  });
   site.keepLines("web", "MODE is invalid");
   expect(await site.ask("web")).toMatchObject({ cause: "change", certainty: "proven" });
   site.keepLines("web", "cannot reach pay.example.com");
