@@ -2,7 +2,13 @@
  * `aether node recover NODE`: plan, ask, confirm the fence, bring the volumes back, and only then replace the host, which takes
  * minutes. Each run plans from what is still on the node, so an interrupted one needs no record.
  */
-import { formatRecovery, isLostWith, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import {
+  formatRecovery,
+  hasReadyPeerBesides,
+  isLostWith,
+  planRecovery,
+  type VolumeRecovery,
+} from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -86,7 +92,7 @@ async function planVolumes(api: Api, node: string): Promise<readonly VolumeRecov
 
 async function hasReadyPeers(api: Api, { workload = "", node }: VolumeShown): Promise<boolean> {
   const shown = workload === "" ? null : await readWorkload(api, workload).catch(nullIfNotFound);
-  return shown?.spec.template.peers !== undefined && shown.instances.some((each) => each.ready && each.node !== node);
+  return hasReadyPeerBesides(node, shown);
 }
 
 const isOnNode = async (api: Api, node: string, volume: string): Promise<boolean> =>

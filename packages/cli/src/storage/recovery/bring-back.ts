@@ -2,7 +2,7 @@
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
-import type { VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import { findOpenRestore, orderRecoveries, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -20,18 +20,14 @@ export interface NotBack extends LooseEnd {
 /** Several rounds of bids fit into this time. */
 const unplacedMs = 30_000;
 
-/**
- * An instance needs all its volumes on one node. So replicas go first, whose node is given, and the restores follow one by one.
- * `isLost` is asked again before each restore: a volume that has come back since the plan may have new writes.
- */
+/** `isLost` is asked again before each restore: a volume that has come back since the plan may have new writes. */
 export async function bringBack(
   session: Session,
   plan: readonly VolumeRecovery[],
   isLost: (volume: string) => Promise<boolean>,
 ): Promise<readonly NotBack[]> {
-  const isRestore = ({ source }: VolumeRecovery): number => Number(source.kind === "backup");
   const notBack: NotBack[] = [];
-  for (const { volume, name, source } of plan.toSorted((one, other) => isRestore(one) - isRestore(other))) {
+  for (const { volume, name, source } of orderRecoveries(plan)) {
     try {
       if (source.kind === "replica") await promote(session, volume, source.node);
       if (source.kind === "backup" && (await isLost(volume))) await restore(session, volume, source.backup);
@@ -58,12 +54,9 @@ async function promote(session: Session, id: string, node: string): Promise<void
   await awaitPromotion(session, id, from, node);
 }
 
-/** The job of an interrupted run is followed, and not requested again. */
 async function restore(session: Session, volume: string, backup: string): Promise<void> {
   const { api, shell } = session;
-  const open = (await readCatalog(api, volume)).jobs.find(
-    ({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling,
-  );
+  const open = findOpenRestore(await readCatalog(api, volume));
   const id = open?.id ?? (await requestJob(api, volume, { kind: "restore", from: volume, backup }));
   const { outcome } = await awaitJob(session, id);
   shell.err(formatRestoredSecrets([outcome]));

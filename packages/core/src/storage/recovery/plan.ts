@@ -8,6 +8,8 @@
  */
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
+import type { CatalogShown, JobShown } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
 
@@ -38,6 +40,9 @@ type LostVolume = Pick<VolumeShown, "id" | "fullName" | "replication" | "copies"
 /** Shared storage outlives a node. */
 export const isLostWith = (node: string, volume: VolumeShown): boolean =>
   volume.node === node && !volume.deleting && !isShared(volume.driver);
+
+export const hasReadyPeerBesides = (node: string, workload: WorkloadShown | null): boolean =>
+  workload?.spec.template.peers !== undefined && workload.instances.some((each) => each.ready && each.node !== node);
 
 export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRecovery {
   return { volume: volume.id, name: volume.fullName ?? volume.id, source: chooseSource(volume, survivors) };
@@ -71,6 +76,14 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   if (backup !== undefined) return { kind: "backup", backup: backup.id, at: backup.at };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
 }
+
+/** An instance needs all its volumes on one node. So replicas go first, whose node is given, and the restores follow one by one. */
+export const orderRecoveries = (plan: readonly VolumeRecovery[]): readonly VolumeRecovery[] =>
+  plan.toSorted((one, other) => Number(one.source.kind === "backup") - Number(other.source.kind === "backup"));
+
+/** The job of an interrupted run is followed, and not requested again. */
+export const findOpenRestore = ({ jobs }: CatalogShown): JobShown | undefined =>
+  jobs.find(({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling);
 
 export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;

@@ -2,7 +2,15 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
-import { formatRecovery, isLostWith, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import {
+  findOpenRestore,
+  formatRecovery,
+  hasReadyPeerBesides,
+  isLostWith,
+  orderRecoveries,
+  planRecovery,
+  type VolumeRecovery,
+} from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { call, failure, problemOf } from "../../data/api.ts";
@@ -55,20 +63,17 @@ async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
     const workload = volume.workload
       ? await call<WorkloadShown>(apiPaths.workloads.get(volume.workload)).catch(nullIfNotFound)
       : null;
-    const hasReadyPeers =
-      workload?.spec.template.peers !== undefined && workload.instances.some((each) => each.ready && each.node !== node);
+    const hasReadyPeers = hasReadyPeerBesides(node, workload);
     plan.push(planRecovery(volume, { backups: (await readCatalog(id)).backups, answeringNodes, hasReadyPeers }));
   }
   return plan;
 }
 
-/** An instance needs all its volumes on one node. So replicas go first, whose node is given, and the restores follow one by one. */
 async function recover(node: string, plan: readonly VolumeRecovery[], { report }: Running): Promise<void> {
   const fence = await call<FenceShown>(apiPaths.fences.get(node));
   if (fence.state !== "proven") await post(apiPaths.fences.confirm(node), { because: "its host is dead" });
   const notBack: string[] = [];
-  const isRestore = ({ source }: VolumeRecovery): number => Number(source.kind === "backup");
-  for (const { volume, name, source } of plan.toSorted((one, other) => isRestore(one) - isRestore(other))) {
+  for (const { volume, name, source } of orderRecoveries(plan)) {
     const reportWait = (why: string): void => report({ text: `${name}: ${why}. Keep this tab open.` });
     try {
       // A volume that has come back since the plan may have new writes.
@@ -99,11 +104,8 @@ async function promote(id: string, to: string, reportWait: (why: string) => void
   if ((await readVolume(id)).node !== to) throw failure(`${to} could not use its copy`, "");
 }
 
-/** The job of an interrupted run is followed, and not requested again. */
 async function restore(volume: string, backup: string, reportWait: (why: string) => void): Promise<void> {
-  const open = (await readCatalog(volume)).jobs.find(
-    ({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling,
-  );
+  const open = findOpenRestore(await readCatalog(volume));
   const body = { task: { kind: "restore", from: volume, backup } };
   const id = open?.id ?? (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), body)).answer.job;
   for (; ; await pause()) {
