@@ -1,6 +1,6 @@
 /**
  * A guest writes numbered records to two disks. It is backed up meanwhile, migrates with a snapshot, and comes back in a new cluster that
- * has only the repository and its secrets (docs/guides/workloads/vm-backups.md).
+ * has only the repository and its secrets (docs/guides/storage/volume-restore.md).
  */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";

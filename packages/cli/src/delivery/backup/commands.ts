@@ -94,7 +94,7 @@ export const backupCommands: readonly CommandSpec[] = [
     summary: "Restore all volumes of an application or a service",
     about:
       "The instances run until all data is ready. Then all stop, all data is swapped,\n" +
-      "and all start. See docs/guides/storage/application-backups.md.",
+      "and all start. See docs/guides/storage/volume-restore.md.",
     examples: [
       { line: "aether app restore shop", about: "the newest whole backup; asks first" },
       { line: "aether app restore shop/db --at '2h ago'", about: "one service" },

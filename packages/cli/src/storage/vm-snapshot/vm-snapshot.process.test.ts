@@ -1,4 +1,4 @@
-/** docs/guides/workloads/vm-snapshots.md on a real cluster, as the guest sees it. */
+/** A machine's snapshots (docs/guides/storage/snapshots.md) on a real cluster, as the guest sees it. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
