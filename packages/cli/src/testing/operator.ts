@@ -168,7 +168,8 @@ export class Operator {
     const agent = this.instances("agent-instances").find((one) => one.name === name)?.process;
     if (!agent) throw new Error(`${name} has no agent`);
     signalProcess(agent, "SIGKILL");
-    await Promise.all([awaitEnd(agent, 10_000), this.killMember(name)]);
+    const isMember = this.instances().some((one) => one.name === name);
+    await Promise.all([awaitEnd(agent, 10_000), isMember ? this.killMember(name) : undefined]);
     await endWorkIn(join(this.clusterFolder, "agents", name, "data"), "kill");
   }
 

@@ -13,7 +13,7 @@ import { readCatalogs } from "./backup-api.ts";
 import { catalogFacts, warningsOf } from "./backup-text.ts";
 import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
-import { shownName } from "@aether/core/internal/workloads/names/words";
+import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/words";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -68,7 +68,9 @@ export const run: Run = (call, shell) =>
 /** Empty from members of 0.7.0, which lack the route. */
 async function findingsText(api: Api, id: string): Promise<string> {
   const { findings = [] } = (await orNull(clientOf(api).findings.list({ query: { consistency: "stale" } }))) ?? {};
-  const own = findings.filter(({ thing, effect }) => thing?.noun === "volume" && thing.id === id && effect === "data");
+  const own = findings.filter(
+    ({ thing, effect }) => thing?.id === id && nounsByKind.volume.includes(thing.noun) && effect === "data",
+  );
   const lines = own.flatMap(({ summary, remedies }) => [
     `warning: ${summary}`,
     ...remedies.map(({ when, command }) => `  ${when}: ${command}`),

@@ -18,6 +18,9 @@ let keptCount = 0;
 const unmarkedFocus = `((focused) =>
   focused === document.body || getComputedStyle(focused).outlineStyle !== "none" ? null : focused.outerHTML)(document.activeElement)`;
 
+const clippedButtons = `[...document.querySelectorAll("main button")].filter((button) =>
+  button.getBoundingClientRect().right > button.closest("dialog, .card, main").getBoundingClientRect().right).map((button) => button.innerText)`;
+
 export class Tab {
   readonly page: Page;
   /** "GET http://…". */
@@ -132,6 +135,9 @@ export class Tab {
     }
     return found;
   }
+
+  /** The buttons that a person would have to scroll sideways for. */
+  clippedButtons = (): Promise<readonly string[]> => this.page.evaluate(clippedButtons);
 
   /** The whole page at its size and at a phone's, light and dark, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
   async keep(name: string): Promise<void> {

@@ -1,0 +1,122 @@
+/** An operator repairs an application with the dashboard's buttons alone, on a laptop's screen. The steps build on each other. */
+import { join } from "node:path";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import type { Browser } from "playwright-core";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
+import { deployNotes, patiently, repositoryPassword } from "../../journey/testing/lost-cluster.ts";
+import { Operator } from "../../testing/operator.ts";
+import { Tab } from "./testing/tab.ts";
+
+const operator = new Operator("remedies", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const aether = (line: string) => operator.succeed(...line.split(" "));
+let browser: Browser;
+let tab: Tab;
+let dataNode: string;
+let url: string;
+
+const visit = async (path = "", method = "GET"): Promise<string> => (await fetch(new URL(path, url), { method })).text();
+const dialog = () => tab.page.getByRole("dialog");
+
+async function press(region: string, label: string): Promise<void> {
+  await tab.sees(`${label}…`, tab.region(region));
+  await tab
+    .region(region)
+    .getByRole("button", { name: `${label}…`, exact: true })
+    .first()
+    .click();
+}
+
+async function agree(label: string, plan: RegExp, word: string): Promise<void> {
+  await tab.sees(plan, dialog());
+  expect.soft(await tab.barriers()).toEqual([]);
+  expect(await dialog().locator("form:invalid").count()).toBe(1);
+  await dialog().getByLabel(`Type ${word} to confirm`).fill(word);
+  await tab.confirm(label);
+}
+
+describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("the dashboard", { timeout: 240_000 }, () => {
+  beforeAll(async () => {
+    await aether(`cluster bootstrap ${operator.file}`);
+    await aether("cluster scale --agents 2");
+    await aether("ingress open --all");
+    const repository = join(operator.folder, "restic");
+    makeQuickRepository(repository, repositoryPassword);
+    await deployNotes(operator, process.execPath, repository);
+    dataNode = (await operator.json<VolumeShown>("volume", "show", "notes/web.0.data")).node;
+    await aether(`ingress close ${dataNode}`);
+    url = /http:\S+/.exec((await aether("app list")).stdout)?.[0] ?? expect.unreachable();
+    await visit("/saved", "POST");
+    await aether("app backup create notes");
+    await visit("/later", "POST");
+    browser = (await openBrowser())!;
+    tab = await Tab.open(browser, (await aether("dashboard --print")).stdout.trim(), { viewport: { width: 1_366, height: 768 } });
+    await tab.sees("Newest events");
+  }, 300_000);
+
+  afterEach(async () => {
+    await tab.page.keyboard.press("Escape");
+    expect(tab.faults).toEqual([]);
+  });
+
+  afterAll(async () => {
+    await browser?.close();
+    await operator.dispose();
+  });
+
+  it("restores an application, and undoes that", async () => {
+    await tab.goTo("#/applications/notes");
+    await press("Backups", "Restore");
+    await agree("Restore", /the present data of web.0.data .* is kept for a day/, "notes");
+    await expect.poll(() => visit(), patiently).toBe("rows: /saved");
+    await press("Backups", "Undo the restore");
+    await agree("Undo the restore", /what it held until/, "notes");
+    await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
+  });
+
+  it("takes back the change that `why` names", async () => {
+    await aether("workload stop notes/web.0");
+    await press("Why", "Start again");
+    await tab.confirm("Start again");
+    await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
+  });
+
+  it("warns of the instance that a drain leaves down", async () => {
+    await tab.goTo(`#/nodes/${dataNode}`);
+    await tab.button("Drain…").click();
+    await tab.sees(`web.0 stops until ${dataNode} is back on duty`, dialog());
+  });
+
+  it("cuts off no button on any page", async () => {
+    await operator.killNode(dataNode);
+    const links = await tab.page.locator("#views a").all();
+    const lists = await Promise.all(links.map(async (link) => String(await link.getAttribute("href"))));
+    for (const hash of [
+      ...lists,
+      "#/deployments/web.1",
+      "#/workloads/web",
+      "#/volumes/web.0.data",
+      `#/nodes/${dataNode}`,
+      "#/applications/notes",
+    ]) {
+      await tab.goTo(hash);
+      await tab.keep("laptop");
+      expect.soft(await tab.clippedButtons(), hash).toEqual([]);
+    }
+  });
+
+  it("shows a dead node as one finding, and recovers its data", async () => {
+    await tab.goTo("#/");
+    await tab.sees(
+      /only copy of volume.*Also:.*It costs the writes since/,
+      tab.region("What to do").getByRole("listitem").first(),
+    );
+    expect.soft(await tab.barriers()).toEqual([]);
+    expect.soft((await aether("volume show notes/uploads")).stderr).toContain(`aether node recover ${dataNode}`);
+    await press("What to do", "Recover");
+    await agree("Recover", /notes\/web.0.data: from backup \w+, .* later writes are lost/, dataNode);
+    await expect.poll(() => visit(), patiently).toBe("rows: /saved");
+  });
+});
