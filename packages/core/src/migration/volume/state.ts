@@ -49,7 +49,10 @@ export const volumeMigrations: Table<VolumeMigrationRow, "view" | "node" | "volu
     view: (row) => [...new Set(holdingRoles(row).map((role) => row[role].node))],
     node: sparesOf,
     volume: (row) => sparesOf(row).flatMap(() => row.volumes.map(({ id }) => id)),
-    is: (row) => (holdingRoles(row).length > 0 ? ["unreleased"] : []),
+    is: (row) => [
+      ...(holdingRoles(row).length > 0 ? ["unreleased"] : []),
+      ...(row.commit === null || row.phase === "disputed" ? [] : row.volumes.map(({ id }) => `moved/${id}`)),
+    ],
   },
   sums: {
     node({ commit, instance, volumes }) {

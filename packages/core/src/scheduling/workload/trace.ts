@@ -7,8 +7,8 @@ import { isPreview, services } from "../../delivery/application/state.ts";
 import { activeOf } from "../../delivery/deployment/state.ts";
 import { nodeOrigin, type Trace } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { openMoveOf } from "../../migration/volume/state.ts";
-import { isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
+import { openMoveOf, volumeMigrations } from "../../migration/volume/state.ts";
+import { isHolding, isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
@@ -18,7 +18,7 @@ import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
 import { isUnderWay, nodeReboots } from "../../maintenance/reboot/state.ts";
 
-/** A restart, or an update in place, that takes longer is no longer taken for planned. */
+/** A restart, an update in place, or the start after a restore or a migration, that takes longer is no longer taken for planned. */
 const restartMsMax = 600_000;
 
 export function traceWork(world: World, id: string, now: number): Trace {
@@ -38,7 +38,9 @@ function traceService(world: World, own: string, now: number): Trace {
   const isOffDuty =
     nodes.length > 0 &&
     nodes.every(({ id, row }) => row.duty === "draining" || row.duty === "decommissioned" || isWorkedOn(world, id));
-  return { origin, isPlanned: isOffDuty || wanted.some((each) => isDataMoving(world, each) || isRestarting(world, each, now)) };
+  const isOrdered = (each: Workload) =>
+    isDataMoving(world, each) || hasDataJustMoved(world, each, now) || isRestarting(world, each, now);
+  return { origin, isPlanned: isOffDuty || wanted.some(isOrdered) };
 }
 
 /** The service or workload itself, then what it uses, and so on. */
@@ -82,9 +84,22 @@ const isWorkedOn = (world: World, node: string): boolean =>
 const isDataMoving = (world: World, workload: Workload): boolean =>
   volumesOfWorkload(world, workload.id).some(
     ({ id }) =>
-      world.by(volumeJobs, "volume", id).some(({ row }) => isOpen(row) && replacesData(row.task)) ||
+      world
+        .by(volumeJobs, "volume", id)
+        .some(({ row }) => (isOpen(row) && replacesData(row.task)) || (row.state === "succeeded" && isHolding(row))) ||
       openMoveOf(world, id) !== undefined,
   );
+
+/** The instances start only when the data is in place. Work that has failed excuses nothing. */
+function hasDataJustMoved(world: World, workload: Workload, now: number): boolean {
+  const ends = volumesOfWorkload(world, workload.id).flatMap(({ id }) => [
+    ...world
+      .by(volumeJobs, "volume", id)
+      .map(({ row }) => (row.state === "succeeded" && replacesData(row.task) ? row.endedAt : null)),
+    ...world.by(volumeMigrations, "is", `moved/${id}`).map(({ row }) => row.commit?.at ?? null),
+  ]);
+  return ends.some((at) => at !== null && now - at <= restartMsMax);
+}
 
 function isRestarting(world: World, { at, row }: Workload, now: number): boolean {
   const { service } = row.spec;

@@ -1,4 +1,4 @@
-/** Planned work raises only warnings, and excuses nothing once it has ended. */
+/** Planned work raises only warnings, and excuses nothing once it has failed or is overdue. */
 import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { expect, it } from "vitest";
@@ -6,6 +6,7 @@ import { ServiceLifetimeSet } from "@aether/core/internal/delivery/copies/events
 import { NodeRebootPlanned, NodeRebootResumed, NodeRebootFailed } from "@aether/core/internal/maintenance/reboot/events";
 import { samples as jobSamples } from "@aether/core/internal/storage/job/testing/samples";
 import { samples as moveSamples } from "@aether/core/internal/migration/volume/testing/samples";
+import { VolumeJobEnded } from "@aether/core/internal/storage/job/events";
 import { traceWork } from "@aether/core/internal/scheduling/workload/trace";
 import { failing, serving, WatchedSite, withDatabase } from "./testing/watched-site.ts";
 
@@ -17,6 +18,7 @@ async function withDatabaseDown(): Promise<WatchedSite> {
   return site;
 }
 
+const sample = (wanted: string) => [...jobSamples, ...moveSamples].find(({ type }) => type === wanted)!;
 const isPlanned = (site: WatchedSite) => traceWork(site.world, "web", site.clock.now()).isPlanned;
 
 async function expectOnlyWarnings(site: WatchedSite): Promise<void> {
@@ -40,7 +42,6 @@ it.each([
   ["a restore", "VolumeJobRequested", "VolumeJobEnded"],
   ["a migration", "VolumeMigrationBegun", "VolumeMigrationAborted"],
 ])("%s", async (_, begun, ended) => {
-  const sample = (wanted: string) => [...jobSamples, ...moveSamples].find(({ type }) => type === wanted)!;
   const site = await withDatabaseDown();
   // The controller of jobs would end this made-up job at once.
   await site.runner.stop();
@@ -48,6 +49,21 @@ it.each([
   await expectOnlyWarnings(site);
   site.apply([sample(ended)]);
   expect(isPlanned(site)).toBe(false);
+});
+
+it.each([
+  [
+    "a restore",
+    [sample("VolumeJobRequested"), VolumeJobEnded.of(sample("VolumeJobRequested").id, { state: "succeeded", outcome: {} })],
+  ],
+  ["a migration", [sample("VolumeMigrationBegun"), sample("VolumeMigrationCommitted")]],
+])("a slow start after %s, for ten minutes", async (_, events) => {
+  const site = await withDatabaseDown();
+  await site.runner.stop();
+  site.apply(events);
+  await expectOnlyWarnings(site);
+  await site.visit(65, failing);
+  expect(site.findings).toEqual(expect.arrayContaining(["route-failing:web critical", "service-down:db critical"]));
 });
 
 it("a restart, for ten minutes", async () => {

@@ -3,8 +3,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
 import { failsForVisitors } from "@aether/core/internal/delivery/routing/clients";
-import { byClientMark, noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { sideHeader } from "@aether/core/internal/delivery/routing/plan";
+import { byClientMark, noTraffic, trafficOfRoute } from "@aether/core/internal/delivery/routing/counters";
+import { routeText, sideHeader } from "@aether/core/internal/delivery/routing/plan";
 import { clientGroupOf } from "./builtin/clients.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { freePort, routingOf, sideOf } from "./testing/instance.ts";
@@ -31,6 +31,17 @@ class Hold extends Stage {
       routingOf([sideOf("old", 0, stable), sideOf("new", 10_000, candidate)], { rules }),
     );
     return { stable, candidate };
+  }
+
+  /** Each call changes the routes of the same new service. */
+  async beginRoutes() {
+    const name = `web${++this.#serial}`;
+    const routing = routingOf([sideOf("new", 10_000, await this.start("new"))]);
+    return (...paths: string[]) =>
+      this.rig.route(name, {
+        ...routing,
+        routes: paths.map((path) => ({ host: "*", path, ...(path === "/pay" && { stripPrefix: true }) })),
+      });
   }
 
   async visit(client: string, path: string, times: number, method = "GET"): Promise<void> {
@@ -76,6 +87,26 @@ describe.each(proxyKinds.filter((kind) => kind !== "haproxy" || noHaproxy === nu
     await expect.poll(hold.verdict).toMatchObject({ verdict: "broken" });
     expect(failsForVisitors(await hold.traffic(), 0.5, ["/"])).toBe(true);
     expect(stable.seen).toEqual([]);
+  });
+
+  it.each(["a service", "its successor"])("counts the routes to one port apart, for %s", async () => {
+    const setRoutes = await hold.beginRoutes();
+    const countsOf = async (path: string) => trafficOfRoute(await hold.traffic(), routeText({ host: "*", path }));
+    await setRoutes("/", "/pay", "/drop");
+    await hold.visit(alice, "/", 30);
+    await hold.visit(alice, "/pay/fail", 4);
+    await hold.visit(bob, "/pay/fail", 3);
+    await hold.visit(bob, "/pay", 2);
+    await hold.visit(bob, "/drop", 1, "POST");
+    await expect.poll(() => hold.traffic()).toMatchObject({ requests: 40, errors: 8, unanswered: 1 });
+    expect((await hold.traffic()).clients?.[clientGroupOf(alice)]).toMatchObject({ requests: 34, errors: 4 });
+    expect(await countsOf("/")).toMatchObject({ errors: 0 });
+    expect(await countsOf("/drop")).toMatchObject({ requests: 1, errors: 1 });
+    await setRoutes("/blog", "/", "/pay");
+    const pay = await countsOf("/pay");
+    expect(pay).toMatchObject({ requests: 9, errors: 7 });
+    expect(pay.clients?.[clientGroupOf(bob)]).toMatchObject({ requests: 5, errors: 3 });
+    expect(await hold.traffic([])).not.toHaveProperty("routes");
   });
 
   it("counts a client's slow and hanging requests, and takes an IPv6 network for one client", async () => {

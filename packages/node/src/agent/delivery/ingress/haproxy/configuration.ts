@@ -40,6 +40,8 @@ export interface Frame {
 
 /** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket + `txn.group`. */
 export const bucketsPerPool = 32;
+/** HAProxy tracks only three keys for a request, and all are taken. So a route's tag, if it has one, is appended to these keys. */
+const byRoute = "concat(~,txn.route)";
 /** This bucket counts what a backup server has answered without an error. */
 export const divertedBucket = bucketsPerPool - 1;
 /** This bucket counts the requests that have begun, and their failures. */
@@ -227,7 +229,12 @@ const requestRules = (settings: EntranceSettings, limits: Limits): string => cfg
   http-request set-var(txn.pool) var(txn.name),${rowOfHost}
   http-request set-var(txn.pool) 'var(txn.name),regsub("^[^.]+[.]",*.),${rowOfHost}' unless { var(txn.pool) -m found }
   http-request set-var(txn.pool) str(:),concat(,txn.path),map_beg(routes.map) unless { var(txn.pool) -m found }
-  # Most rows are the number of a pool. Every row with options or a plan is longer.
+  # Most rows are the number of a pool. Every row with options, a plan or a tag is longer.
+  http-request allow if { var(txn.pool) -m len le 6 }
+
+  # A route that shares its pools with others has the row ROW~TAG, and is counted under that tag.
+  http-request set-var(txn.route) var(txn.pool),field(2,~)
+  http-request set-var(txn.pool) var(txn.pool),field(1,~) if { var(txn.route) -m found }
   http-request allow if { var(txn.pool) -m len le 6 }
 
   ${optionRules(settings)}
@@ -300,13 +307,13 @@ const countingRules = cfg`
   # Count the answer in the latency histogram of its pool.
   http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})
   http-response set-var(txn.key) var(txn.key),add(txn.group)
-  http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency
+  http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key),${byRoute} table latency
   http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }
 `;
 
 /** Only a backend knows both the pool and the path that the instance gets. */
 const clientRules = (pool: number): string => cfg`
-  http-request track-sc2 var(txn.group),add(${pool * bucketsPerPool + begunBucket}) table latency
+  http-request track-sc2 var(txn.group),add(${pool * bucketsPerPool + begunBucket}),${byRoute} table latency
   http-request set-var-fmt(txn.request) "${pool} %[method] %[var(txn.authority)] %[pathq]"
 `;
 
@@ -366,7 +373,7 @@ function backends({ pools, http2 }: Frame, servers: ReadonlyMap<string, Server>,
     backend u0 from http
       http-request return status 503 ${errorBody(ownAnswers.noInstance)}
     backend latency from http
-      stick-table type integer size 1m store conn_cnt,conn_cur,gpc0,gpc1,http_fail_cnt
+      stick-table type string len 32 size 1m store conn_cnt,conn_cur,gpc0,gpc1,http_fail_cnt
 
     # Each pool has a backend for requests (h), upgrades (u), TCP (t) and, once a service speaks it, HTTP/2 (g).
     ${Array.from({ length: pools }, (_, at) => poolBackends(at + 1))}

@@ -1,9 +1,9 @@
 /** A pool's traffic, from HAProxy's statistics and its stick table `latency`. */
 import { clientGroups } from "@aether/core/internal/delivery/routing/bounds";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import type { ClientTraffic, Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
+import type { ClientTraffic, RouteTraffic, Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { begunBucket, bucketsPerPool, divertedBucket } from "./configuration.ts";
-import type { Answers, Stat } from "./runtime-api.ts";
+import { sumByKey, type AnswerRow, type Answers, type Stat } from "./runtime-api.ts";
 import { keysPerGroup } from "./visitor-rules.ts";
 
 /** The table's rows for one pool and one group of clients. */
@@ -17,12 +17,7 @@ export function poolTraffic(
 ): Traffic {
   const own = backends.filter(({ old }) => old === undefined);
   const web = own.filter(({ lane }) => lane !== "t");
-  const groups = Array.from(
-    { length: clientGroups },
-    (_, group): Rows =>
-      (bucket) =>
-        table.get(group * keysPerGroup + pool * bucketsPerPool + bucket),
-  );
+  const groups = groupsOf(pool, table);
   const countIn = (bucket: number): number => sumOf(groups, (rows) => rows(bucket)?.count);
   const answers = groups.flatMap(histogramOf);
   const waiting = Math.max(0, sumOf(web, ({ open }) => open) - sumOf(answers, (one) => one?.open));
@@ -38,6 +33,37 @@ export function poolTraffic(
     clients: groups.map(clientTraffic),
   };
 }
+
+export const poolOfRow = ({ key }: AnswerRow): number => Math.floor((key % keysPerGroup) / bucketsPerPool);
+
+/** The pool's visited routes. */
+export function routesTraffic(
+  pool: number,
+  tags: ReadonlyMap<string, string>,
+  rowsByTag: ReadonlyMap<string, readonly AnswerRow[]>,
+): readonly RouteTraffic[] {
+  const routes = Array.from(tags, ([route, tag]) => {
+    const clients = groupsOf(pool, sumByKey(rowsByTag.get(tag) ?? [])).map(clientTraffic);
+    return {
+      route,
+      requests: sumOf(clients, ({ requests }) => requests),
+      errors: sumOf(clients, ({ errors }) => errors),
+      requestsByClient: clients.map(({ requests }) => requests),
+      errorsByClient: clients.map(({ errors }) => errors),
+    };
+  });
+  return routes
+    .filter(({ requests }) => requests > 0)
+    ;
+}
+
+const groupsOf = (pool: number, table: ReadonlyMap<number, Answers>): readonly Rows[] =>
+  Array.from(
+    { length: clientGroups },
+    (_, group): Rows =>
+      (bucket) =>
+        table.get(group * keysPerGroup + pool * bucketsPerPool + bucket),
+  );
 
 function clientTraffic(rows: Rows): ClientTraffic {
   const { count: begun = 0, errors = 0, answeredErrors = 0 } = rows(begunBucket) ?? {};

@@ -21,11 +21,11 @@ import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
 import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type Frame } from "./configuration.ts";
-import { poolTraffic } from "./counters.ts";
+import { poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
-import { isRequestLane, lanesOf, buildLayout, mapNames, type Layout } from "./layout.ts";
+import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
-import { RuntimeApi, type Stat } from "./runtime-api.ts";
+import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
 
 /** Before a reload, answers carry `Connection: close` for this long. */
 const noticeMs = 500;
@@ -51,6 +51,8 @@ export interface Role {
   readonly render: typeof renderConfiguration;
   /** The user that may send from its source address. */
   readonly uid: number;
+  /** Whether its rules know the tags of routes. */
+  readonly countsRoutes?: boolean;
 }
 
 export class Haproxy implements ProxyProgram {
@@ -61,10 +63,10 @@ export class Haproxy implements ProxyProgram {
   readonly #certificates: HaproxyCertificates;
   /** The worker's servers and maps. Null after a failure and in a new agent; they are then read from HAProxy. */
   #state: WorkerState | null = null;
-  #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string> } | null = null;
+  #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string>; readonly table: ProxyTable } | null = null;
   #mayHaveOldWorkers = true;
 
-  constructor(folder: ProxyFolder, role: Role = { render: renderConfiguration, uid: proxyUids.entrance }) {
+  constructor(folder: ProxyFolder, role: Role = { render: renderConfiguration, uid: proxyUids.entrance, countsRoutes: true }) {
     this.#role = role;
     this.#folder = folder;
     this.#api = new RuntimeApi(folder);
@@ -100,7 +102,7 @@ export class Haproxy implements ProxyProgram {
     await this.#api.run(commands);
     this.#state = next;
     this.#folder.emptyLog("proxy");
-    this.#applied = { layout, sides: new Set(sideKeys(table.routings)) };
+    this.#applied = { layout, sides: new Set(sideKeys(table.routings)), table };
     return [...faults, ...(await this.#certificates.apply(table.certificates))];
   }
 
@@ -154,7 +156,8 @@ export class Haproxy implements ProxyProgram {
   }
 
   async traffic(routings: readonly string[]): Promise<readonly ProxyReading[]> {
-    const { worker, totalOf } = await this.#counters();
+    const { worker, totalOf, rows } = await this.#counters();
+    const rowsByTag = Map.groupBy(rows, ({ tag }) => tag);
     const failures = routings.includes(byClientMark) ? await this.#api.failures() : undefined;
     return [...this.#pools.bySide].flatMap(([key, pool]) => {
       const [routing = "", side = ""] = key.split(" ");
@@ -166,7 +169,10 @@ export class Haproxy implements ProxyProgram {
       const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
       const { clients = [], clientErrors = 0, ...traffic } = withoutNegatives(addTraffic(totalOf(pool), before, -1));
       const byClient = failures && { clients, clientErrors, failures: failures.filter((failure) => failure.pool === pool) };
-      return [{ routing, side, series, ...traffic, ...byClient, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
+      const applied = this.#applied?.table.routings[routing];
+      const routes = byClient && applied ? routesTraffic(pool, tagRoutes(applied), rowsByTag) : [];
+      const byRoute = routes.length > 0 && { routes };
+      return [{ routing, side, series, ...traffic, ...byClient, ...byRoute, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
     });
   }
 
@@ -186,7 +192,7 @@ export class Haproxy implements ProxyProgram {
       if (fault === null) tcpPorts.push(route.port);
       else faults.push(fault);
     }
-    const layout = buildLayout(table, this.#pools.bySide, tcpPorts);
+    const layout = buildLayout(table, this.#pools.bySide, tcpPorts, this.#role.countsRoutes);
     for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
     let { http2 } = this.#pools.frame;
     if (Object.values(table.routings).some(usesHttp2)) {
@@ -269,8 +275,12 @@ export class Haproxy implements ProxyProgram {
     const occupied = new Set([...servers.values()].map(({ pool }) => pool));
     const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));
     if (unused.length === 0) return;
+    const freed = unused.map(([, pool]) => pool);
+    // The rows of routes would pile up. They go first, so that `spent` holds only what remains.
+    const rows = await this.#api.answerRows();
+    await this.#api.forgetAnswers(rows.filter((row) => row.tag !== "" && freed.includes(poolOfRow(row))));
     const { worker, totalOf } = await this.#counters();
-    await this.#api.forgetFailures(unused.map(([, pool]) => pool));
+    await this.#api.forgetFailures(freed);
     for (const [key, pool] of unused) {
       spent.set(pool, {
         worker,
@@ -282,14 +292,19 @@ export class Haproxy implements ProxyProgram {
   }
 
   /** Traffic by pool. Totals are the current worker's; old workers add only their open and queued requests. */
-  async #counters(): Promise<{ readonly worker: number; readonly totalOf: (pool: number) => Traffic }> {
+  async #counters(): Promise<{
+    readonly worker: number;
+    readonly totalOf: (pool: number) => Traffic;
+    readonly rows: readonly AnswerRow[];
+  }> {
     const worker = await this.#api.workerPid();
-    const [all, answers] = await Promise.all([this.#allStats(), this.#api.answers()]);
+    const [all, rows] = await Promise.all([this.#allStats(), this.#api.answerRows()]);
+    const answers = sumByKey(rows);
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
     const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
     const totalOf = (pool: number): Traffic => poolTraffic(pool, byPool.get(pool) ?? [], answers);
-    return { worker, totalOf };
+    return { worker, totalOf, rows };
   }
 
   /** The statistics of every worker. `old` is the pid of an old worker, and undefined for the current one. */

@@ -50,11 +50,16 @@ export interface Layout {
 
 export const sideKey = (routing: string, side: string): string => `${routing} ${side}`;
 
+/** The tags of routes that share their pools, by `routeText`. A digest stays the same when other routes come and go. */
+export const tagRoutes = ({ routes }: Pick<Routing, "routes">): ReadonlyMap<string, string> =>
+  new Map(routes.length < 2 ? [] : routes.map(routeText).map((route) => [route, digestOf(route)]));
+
 /** `pools` gives each side's pool, by {@link sideKey}. Routes to TCP ports that are not in `tcpPorts` are left out. */
 export function buildLayout(
   { routings, challenges, gates = {} }: ProxyTable,
   pools: ReadonlyMap<string, number>,
   tcpPorts: readonly number[],
+  countsRoutes = false,
 ): Layout {
   const servers = new Map<string, Server>();
   const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
@@ -87,13 +92,15 @@ export function buildLayout(
       for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
     const row = formatMapRow(routing, poolOf, maps.rules);
+    const tags = countsRoutes ? tagRoutes(routing) : undefined;
     for (const route of routing.routes) {
+      const tag = tags?.get(routeText(route));
       const gate = gates[routeText(route)];
       const gatedRow = gate === undefined ? row : `${row}|${addGate(gate, gateMaps)}`;
       if (isHttp(route))
         maps.routes.set(
           `${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`,
-          withOptions(route, gatedRow),
+          withOptions(route, gatedRow) + (tag === undefined ? "" : `~${tag}`),
         );
       else if (tcpPorts.includes(route.port)) maps.ports.set(String(route.port), gatedRow);
     }

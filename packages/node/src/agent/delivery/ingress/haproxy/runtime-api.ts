@@ -47,6 +47,12 @@ export interface Answers {
   readonly answeredErrors?: number;
 }
 
+export interface AnswerRow extends Required<Answers> {
+  readonly key: number;
+  /** Of a route that is counted apart, or "". */
+  readonly tag: string;
+}
+
 /** Well below the smallest buffer, which the row of one page almost fills. */
 const lineCharsMax = 12_000;
 const successes = /^(?:|New server registered\.|Server deleted\.|Done\.)$/;
@@ -131,24 +137,46 @@ export class RuntimeApi {
     return new Map([...(await this.answers())].map(([key, { count }]) => [key, count]));
   }
 
+  /** By the number in the key, summed over all routes. */
   async answers(): Promise<ReadonlyMap<number, Answers>> {
-    const rows = [...(await this.ask("show table latency")).matchAll(/ key=(\d+) .*/g)];
-    return new Map(
-      rows.map(([row, key]) => {
-        const read = (pattern: RegExp): number => Number(pattern.exec(row)?.[1] ?? 0);
-        return [
-          Number(key),
-          {
-            count: read(/ conn_cnt=(\d+)/),
-            open: read(/ conn_cur=(\d+)/),
-            failedCalls: read(/ gpc0=(\d+)/),
-            errors: read(/ http_fail_cnt=(\d+)/) + read(/ gpc0=(\d+)/),
-            answeredErrors: read(/ gpc1=(\d+)/),
-          },
-        ];
-      }),
-    );
+    return sumByKey(await this.answerRows());
   }
+
+  async answerRows(): Promise<readonly AnswerRow[]> {
+    const rows = (await this.ask("show table latency")).matchAll(/ key=(\d+)~?(\w*) .*/g);
+    return Array.from(rows, ([row, key, tag = ""]) => {
+      const read = (pattern: RegExp): number => Number(pattern.exec(row)?.[1] ?? 0);
+      return {
+        key: Number(key),
+        tag,
+        count: read(/ conn_cnt=(\d+)/),
+        open: read(/ conn_cur=(\d+)/),
+        failedCalls: read(/ gpc0=(\d+)/),
+        errors: read(/ http_fail_cnt=(\d+)/) + read(/ gpc0=(\d+)/),
+        answeredErrors: read(/ gpc1=(\d+)/),
+      };
+    });
+  }
+
+  async forgetAnswers(rows: readonly AnswerRow[]): Promise<void> {
+    for (const line of joinIntoLines(rows.map(({ key, tag }) => `clear table latency key ${key}~${tag}`))) await this.ask(line);
+  }
+}
+
+export function sumByKey(rows: readonly AnswerRow[]): ReadonlyMap<number, Answers> {
+  const sums = new Map<number, Answers>();
+  for (const row of rows) {
+    const sum = sums.get(row.key);
+    const add = (field: keyof Answers): number => (sum?.[field] ?? 0) + row[field];
+    sums.set(row.key, {
+      count: add("count"),
+      open: add("open"),
+      failedCalls: add("failedCalls"),
+      errors: add("errors"),
+      answeredErrors: add("answeredErrors"),
+    });
+  }
+  return sums;
 }
 
 function joinIntoLines(commands: readonly string[]): readonly string[] {
