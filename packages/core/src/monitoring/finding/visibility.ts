@@ -1,9 +1,10 @@
 /** Whose a finding is. What is not known to be a tenant's is hidden from its people. */
 import { services, visibleService } from "../../delivery/application/state.ts";
+import { certificates } from "../../delivery/certificate/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { tenantOf } from "../../kernel/tenancy.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { maySeeOperation } from "../../maintenance/operation/state.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
@@ -23,6 +24,7 @@ export function maySeeThing(
     const visible = world.get(services, id) === undefined ? visibleWorkload : visibleService;
     return visible(world, reader, id) !== undefined;
   }
+  if (noun === certificates.name) return sees(reader, world.get(certificates, id)?.row.tenant);
   if (noun === "operation") return maySeeOperation(world, reader, id);
   if (noun === gitSources.name) return world.get(gitSources, id)?.row.spec.tenant === tenantOf(reader);
   return ownedSince(world, reader, noun, id) !== undefined;

@@ -52,9 +52,7 @@ export function routesTraffic(
       errorsByClient: clients.map(({ errors }) => errors),
     };
   });
-  return routes
-    .filter(({ requests }) => requests > 0)
-    ;
+  return routes.filter(({ requests }) => requests > 0);
 }
 
 const groupsOf = (pool: number, table: ReadonlyMap<number, Answers>): readonly Rows[] =>
