@@ -2,7 +2,8 @@
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
-import { withoutEachClient } from "../routing/clients.ts";
+import { findMainClient, withoutEachClient } from "../routing/clients.ts";
+import { addTraffic } from "../routing/counters.ts";
 import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
 import type { Traffic } from "../routing/traffic-shape.ts";
 
@@ -63,7 +64,8 @@ const gravity: Readonly<Record<Judgement["verdict"], number>> = {
 
 /**
  * Both tallies must cover the same time and the same proxies. A verdict against the candidate must also hold without the errors that both
- * releases share, and without the requests of any one client. Otherwise the mildest of those verdicts counts. The counts stay whole.
+ * releases share, and without the requests of any one client but the main one. Otherwise the mildest of those verdicts counts.
+ * The counts stay whole.
  */
 export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
   const judgement = compareSides(stableTraffic, candidateTraffic, limits);
@@ -72,13 +74,14 @@ export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traf
   const shared = Math.min(sharedErrors, errors, requests);
   // The stable side has the shared errors too, and they must not raise what is tolerated of the candidate's own.
   const sharedOfStable = Math.min(stableTraffic.errors, Math.round((stableTraffic.requests * shared) / Math.max(1, requests)));
+  const mainClient = findMainClient(addTraffic(candidateTraffic, stableTraffic));
   const remainders = [
     {
       without: `${shared} errors that both releases share`,
       stable: withoutErrors(stableTraffic, sharedOfStable),
       candidate: withoutErrors(candidateTraffic, shared),
     },
-    ...withoutEachClient(candidateTraffic, stableTraffic).map((candidate) => ({
+    ...withoutEachClient(candidateTraffic, stableTraffic, mainClient).map((candidate) => ({
       without: "one client's requests",
       stable: stableTraffic,
       candidate,

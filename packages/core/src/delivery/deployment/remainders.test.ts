@@ -30,3 +30,18 @@ it("shared errors do not hide the candidate's own", () => {
   const candidate = { ...trafficOf({ ...served, errors: 280 }), sharedErrors: 100 };
   expect(evaluateCandidate(trafficOf({ ...served, errors: 100 }), candidate, limits).verdict).toBe("worse");
 });
+
+const sent = (requests: number, errors = 0): ClientTraffic => ({ requests, errors, latency: noTraffic.latency, hung: 0 });
+const verdictInHold = (candidate: Traffic) => evaluateCandidate(noTraffic, candidate, { ...limits, split: 10_000 }).verdict;
+
+it("the visitors behind a balancer count, although others come directly", () => {
+  expect(verdictInHold(trafficOf(sent(1_000, 1_000), sent(5)))).toBe("broken");
+  expect(verdictInHold(trafficOf(sent(1_000, 100), sent(600)))).toBe("worse");
+  expect(evaluateCandidate(trafficOf(sent(900), sent(400)), trafficOf(sent(100, 100)), limits).verdict).toBe("broken");
+});
+
+it("one visitor's burst ends no hold, and behind a balancer neither if both releases fail it", () => {
+  expect(verdictInHold(trafficOf(sent(10, 10), sent(68)))).toBe("fine");
+  expect(verdictInHold(trafficOf(sent(40, 40), sent(20)))).toBe("little-traffic");
+  expect(verdictInHold({ ...trafficOf(sent(78, 10)), sharedErrors: 10 })).toBe("fine");
+});

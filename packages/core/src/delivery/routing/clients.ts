@@ -7,17 +7,35 @@ import type { Traffic } from "./traffic-shape.ts";
 
 /** With fewer requests of other clients, the one client's requests are all that is known of the service. */
 const otherRequestsMin = 5;
+/** More than half, because a burst of failing requests easily outnumbers the visitors of a quiet service. */
+const mainShare = 0.75;
+
+/**
+ * The group that stands for the visitors at large, as a balancer does that hides their addresses. It has got most of the good answers, or
+ * has sent nearly all requests.
+ */
+export function findMainClient({ clients = [] }: Traffic): number | undefined {
+  const served = clients.map(({ requests, errors }) => requests - errors);
+  const sent = clients.map(({ requests, hung }) => requests + hung);
+  return findAboveShare(sent, mainShare) ?? findAboveShare(served, 0.5);
+}
+
+function findAboveShare(counts: readonly number[], share: number): number | undefined {
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  const group = counts.findIndex((count) => count > share * total);
+  return group < 0 ? undefined : group;
+}
 
 /**
  * The traffic without one group of clients, for each group that can be left out. It is empty if the entrances do not tell clients apart.
- * `beside` is more traffic of the same service, in which the other clients may be.
+ * `beside` is more traffic of the same service, in which the other clients may be. The group `kept` is never left out.
  */
-export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic): readonly Traffic[] {
+export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic, kept?: number): readonly Traffic[] {
   const all = addTraffic(traffic, beside).clients ?? [];
   const allRequests = all.reduce((sum, { requests }) => sum + requests, 0);
   return (traffic.clients ?? []).flatMap((client, group) => {
     const otherRequests = allRequests - (all[group]?.requests ?? 0);
-    if (client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
+    if (group === kept || client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
     return {
       ...noTraffic,
       requests: Math.max(0, traffic.requests - client.requests),

@@ -23,3 +23,14 @@ export function listFailedPaths(failures: readonly FailedRequest[]): readonly st
   const paths = failures.map(({ request }) => parseRequest(request).url.replace(/\?.*/s, ""));
   return joinPaths(paths.map((path) => path.slice(0, failedPathCharsMax).replaceAll(/[^!-~]/g, "_")));
 }
+
+/** A short word or a small number. Anything else in a URL may be the token of a link that works only once. */
+const plainSegment = /^(?:[a-z][a-z._-]{0,15}|v?\d{1,5})?$/;
+
+export function isRepeatable(request: string): boolean {
+  const { method, host, url } = parseRequest(request);
+  // With a space in the host, `url` would be a path that no gate has seen.
+  const isWhole = request.length < requestCharsMax && request === `${method} ${host} ${url}`;
+  const isPlain = url.startsWith("/") && url.split("/").every((segment) => plainSegment.test(segment));
+  return (method === "GET" || method === "HEAD") && isWhole && isPlain;
+}

@@ -3,7 +3,9 @@
  * So the entrance sends it some of the GET requests that the candidate has just failed, without the visitors' headers. A request that may
  * have an effect is never sent twice: it counts as shared if the stable release has itself failed it several times.
  */
-import { parseRequest, requestCharsMax, type FailedRequest } from "./failed-requests.ts";
+import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
+import { isHttp } from "@aether/core/internal/delivery/routing/plan";
+import { isRepeatable, parseRequest, type FailedRequest } from "./failed-requests.ts";
 import { sideOfRelease } from "./header-sides.ts";
 import type { EntrancePorts, ProxyReading, ProxyRouting, ProxyTable } from "./ports.ts";
 
@@ -48,7 +50,10 @@ export class SharedErrors {
         const stable = sideOfRelease(routing, "stable");
         if (stable === undefined || sideOfRelease(routing, "candidate")?.name !== reading.side) return reading;
         const ofStable = readings.find((each) => each.routing === reading.routing && each.side === stable.name);
-        return { ...reading, sharedErrors: await this.#count(reading, stable, ofStable?.failures ?? []) };
+        // A program behind a gate trusts whatever reaches it. A stripped path does not tell its route, so one guard covers them all.
+        const hasGuard = routing?.routes.filter(isHttp).some(isGuarded) === true;
+        const askable = hasGuard ? { ...stable, instances: [] } : stable;
+        return { ...reading, sharedErrors: await this.#count(reading, askable, ofStable?.failures ?? []) };
       }),
     );
   }
@@ -96,7 +101,7 @@ export class SharedErrors {
     { failedByStable }: Comparison,
   ): Promise<boolean> {
     const { method, host, url } = parseRequest(request);
-    const canRepeat = (method === "GET" || method === "HEAD") && request.length < requestCharsMax && http2 !== true;
+    const canRepeat = isRepeatable(request) && http2 !== true;
     if (!canRepeat || instance === undefined) return failedByStable.has(request);
     const status = await this.#ports
       .repeatRequest?.({ instance, isHttps: https === true, method, host, url })
