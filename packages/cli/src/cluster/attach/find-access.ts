@@ -7,7 +7,7 @@ import { clusterName } from "@aether/core/internal/kernel/grammar";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { clusterOfMember } from "@aether/node/internal/agent/link/keys";
 import { deriveCaKey } from "@aether/node/internal/base/pki/cluster-ca";
-import { readServerCertificate } from "@aether/node/internal/cluster/client/server-certificate";
+import { claimedClusterName, readServerCertificate } from "@aether/node/internal/cluster/client/server-certificate";
 import { createPublicKey } from "node:crypto";
 import { givenEndpoint } from "../../base/context/connection.ts";
 import { chooseContext, readContexts, type Context } from "../../base/context/contexts.ts";
@@ -82,7 +82,7 @@ async function readFromMember(login: string, { env }: Shell): Promise<Offered> {
 async function prove({ secret, endpoints }: Offered): Promise<ProvenAccess> {
   const certificates = await Promise.all(endpoints.map((endpoint) => readServerCertificate(endpoint, connectMs)));
   const clusters = certificates.map((certificate) => {
-    const name = /^O=(.*)$/m.exec(certificate?.issuer ?? "")?.[1] ?? "";
+    const name = claimedClusterName(certificate);
     if (certificate === undefined || !clusterName.pattern.test(name)) return null;
     const id = clusterOfMember(certificate, createPublicKey(deriveCaKey(secret, name)));
     return id === null ? null : { id, name };

@@ -36,7 +36,7 @@ export const run: Run = async (call, shell) => {
   const name = call.args["name"] ?? plan?.name ?? (await resolveContext(call, shell)).cluster.name;
   if (!/^[a-z0-9][a-z0-9-]{0,62}$/.test(name)) throw new Failure(exit.usage, `${JSON.stringify(name)} is no cluster's name`, "");
   if (plan !== null && plan.name !== name) throw usage(`${file} is the file of ${plan.name}, not of ${name}`, "");
-  const isSilent = (await syncJournal(shell, name)) === "silent";
+  const isSilent = (await syncJournal(shell, name, { isDryRun: call.switched("dry-run") })) === "silent";
   const journalFile = clusterFolder(shell.home, name).journal;
   const journalText = await readIfThere(journalFile);
   // The bootstrap's record of what it has made. It is null when the file is missing or damaged, and `journalText` tells which.

@@ -60,7 +60,8 @@ function openCluster(featureLevel = 8) {
       installations,
       install: (node: string, host: string) =>
         changeInstallations(folder.installations, (all) => [...all, installed(node, host)]),
-      sync: async () => syncWith({ shell, folder, member, connection: {} as Connection }, await journal()),
+      sync: async (isDryRun = false) =>
+        syncWith({ isDryRun, shell, folder, member, connection: {} as Connection }, await journal()),
       publish: async () => publishLayout(member, folder, layoutOf(await journal(), await installations())),
     };
   };
@@ -134,4 +135,15 @@ it("a cloud machine that was first seen without a public address gets it later",
     ({ members: [{ ...members[0], publicHost }], machines: [{ node: "n1", id: "i-1" }] }) as unknown as LogFacts;
   const [node] = cloudNodesOf(factsWith("203.0.113.1"), cloudNodesOf(factsWith(), []));
   expect(node?.machine?.dial).toBe("203.0.113.1:7400");
+});
+
+it("a dry run writes nothing into the log, and leaves that to the next command", async () => {
+  const { first, record } = openCluster();
+  await first.sync();
+  await first.install("a1", "beta");
+  const { revision } = record();
+  await first.sync(true);
+  expect(record().revision).toBe(revision);
+  await first.sync();
+  expect(record().revision).toBeGreaterThan(revision);
 });

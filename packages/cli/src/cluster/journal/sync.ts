@@ -32,10 +32,16 @@ export interface Syncing {
   readonly folder: ClusterFolder;
   readonly connection: Connection;
   readonly member: AnsweringMember;
+  /** The copy is renewed, and nothing is written into the log. */
+  readonly isDryRun?: boolean;
 }
 
 /** Call it before taking the cluster's lock. It throws no Failure: the command itself reports a damaged file or a silent cluster. */
-export async function syncJournal(shell: Shell, name: string): Promise<"skipped" | "silent" | "answered"> {
+export async function syncJournal(
+  shell: Shell,
+  name: string,
+  { isDryRun = false } = {},
+): Promise<"skipped" | "silent" | "answered"> {
   const folder = clusterFolder(shell.home, name);
   const journal = await orNull(readSyncable(folder));
   const connection = journal && (await orNull(connectByJournal(shell, journal)));
@@ -43,7 +49,7 @@ export async function syncJournal(shell: Shell, name: string): Promise<"skipped"
   try {
     const member = await orNull(findAnsweringMember(connection));
     if (member === null) return "silent";
-    await orNull(syncUnlessLocked({ shell, folder, connection, member }));
+    await orNull(syncUnlessLocked({ shell, folder, connection, member, isDryRun }));
     return "answered";
   } finally {
     connection.close();
@@ -95,7 +101,7 @@ export async function syncWith(syncing: Syncing, journal: Journal): Promise<void
     index: cluster.index,
     revision: member.isCurrent ? facts.record.revision : Math.max(position.revision, facts.record.revision),
   });
-  if (member.isCurrent) await writeWhatIsOwed(syncing, layout, position.owesAudit);
+  if (member.isCurrent && syncing.isDryRun !== true) await writeWhatIsOwed(syncing, layout, position.owesAudit);
 }
 
 async function chooseLayout(

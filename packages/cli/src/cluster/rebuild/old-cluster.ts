@@ -1,12 +1,8 @@
 /** What is left of the cluster that a rebuild replaces: members that still run, and its folder on this computer. */
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { connect } from "node:tls";
-import { parseAddress } from "@aether/core/internal/kernel/address";
-import { succeeds } from "@aether/core/internal/kernel/succeeds";
-import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { claimedClusterName, readServerCertificate } from "@aether/node/internal/cluster/client/server-certificate";
 import { forgetCluster, readContexts } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -17,17 +13,15 @@ const probeMs = 5_000;
 
 /** The addresses at which a member answers, of all that the file, the backup and this computer know. */
 export async function findLivingMembers(
-  recovery: Recovery,
+  { name, endpoints }: Pick<Recovery, "name" | "endpoints">,
   addresses: readonly string[],
   home: string,
 ): Promise<readonly string[]> {
-  const { name, clusterSecret, endpoints } = recovery;
-  const ca = (await deriveCa(clusterSecret, name)).certificate;
   const known = (await readContexts(home)).contexts.flatMap((context) =>
     context.cluster.name === name ? context.endpoints : [],
   );
   const all = [...new Set([...endpoints, ...addresses, ...known])];
-  const answers = await Promise.all(all.map((address) => isMemberAt(address, ca)));
+  const answers = await Promise.all(all.map((address) => isMemberAt(address, name)));
   return all.filter((_, at) => answers[at]);
 }
 
@@ -41,14 +35,13 @@ export function refuseLivingCluster(name: string, living: readonly string[]): vo
   );
 }
 
-/** A server that has taken over the address has no certificate of the cluster's CA. */
-async function isMemberAt(address: string, ca: string): Promise<boolean> {
-  const target = parseAddress(address);
-  if (target === null) return false;
-  const socket = connect({ ...target, ca, checkServerIdentity: () => undefined }).on("error", () => undefined);
-  const isMember = await succeeds(once(socket, "secureConnect", { signal: AbortSignal.timeout(probeMs) }));
-  socket.destroy();
-  return isMember;
+/**
+ * Only the issuer's name counts. A member also lives with an expired certificate, or with a CA that is newer than the recovery file.
+ * The server is told nothing, so it need not prove its claim.
+ */
+async function isMemberAt(address: string, name: string): Promise<boolean> {
+  const certificate = await readServerCertificate(address, probeMs);
+  return claimedClusterName(certificate) === name;
 }
 
 /** Nothing is deleted: the folder of a local cluster holds its volumes. */

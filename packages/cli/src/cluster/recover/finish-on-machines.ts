@@ -27,7 +27,7 @@ import { someNames } from "../provision/agents.ts";
 import { contextFor } from "../provision/identity.ts";
 import { openVendor, runRecovery, type MemberMachine } from "./member-machines.ts";
 import { proveDeleted } from "./prove-deleted.ts";
-import { summariseRecovery } from "./report-text.ts";
+import { summariseRecovery, volumeNameIn } from "./report-text.ts";
 import { numberedSteps, type Report, type StepOutcome } from "./steps.ts";
 import { findCloudSecret } from "../../base/provider/cloud-secrets.ts";
 import { agentFolder } from "@aether/cloud/internal/hosts/scripts";
@@ -182,7 +182,8 @@ function printOutcome(
   if (next.cloud === undefined) lines.push(`to grow back: aether cluster scale --members ${report.inventory?.size}`);
   const login = next.cloud === undefined ? "" : "; to copy it: aether node ssh NODE";
   if (kept.length > 0) lines.push(`the newest data of ${kept.join(", ")} stays there, in ${agentFolder}/volumes${login}`);
-  for (const volume of lostVolumes) lines.push(`to get a lost volume back from its backup: aether volume restore ${volume}`);
+  for (const volume of lostVolumes)
+    lines.push(`to get a lost volume back from its backup: aether volume restore ${volumeNameIn(report, volume)}`);
   if (kept.length > 0) lines.push(`to erase ${kept.join(", ")} afterwards: ${removal}`);
   if (next.cloud !== undefined)
     lines.push("use no release before 0.8.0 in this account: it takes this cluster's machines for orphans");

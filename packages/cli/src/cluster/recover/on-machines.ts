@@ -33,7 +33,7 @@ import { declaredLost, settleDoubts } from "./lost-members.ts";
 import { openMemberMachines, openVendor, requireSurvivor, runRecovery, type MemberMachine } from "./member-machines.ts";
 import { observeOldMembers, refuseLiving, type Seen } from "./old-members.ts";
 import { describeTreatment, endOtherMembers, listDoubts, planOtherMembers, type OtherMember } from "./other-members.ts";
-import { surelyLost, recoveryNotes, reportText } from "./report-text.ts";
+import { surelyLost, recoveryNotes, reportText, volumeNameIn } from "./report-text.ts";
 
 interface Undecided {
   readonly call: Invocation;
@@ -156,7 +156,7 @@ function printPlan(
 ): void {
   const lines = others.flatMap((other) => [
     `${other.node} ${describeTreatment(other)}`,
-    ...other.volumes.map((volume) => `  volume ${volume} was on it, and will wait for a restore`),
+    ...other.volumes.map((volume) => `  volume ${volumeNameIn(report, volume)} was on it, and will wait for a restore`),
   ]);
   for (const agent of report.inventory?.unfinished ?? [])
     lines.push(`${agent} has not joined yet: its machine is deleted and made again`);
@@ -187,14 +187,17 @@ async function confirm(
     );
   }
   const doomed = others.flatMap(({ action, volumes }) => (action === "delete" ? volumes : []));
-  const isConfirmed = doomed.every((volume) => confirmedVolumes(call).includes(volume));
-  const deletes = doomed.length === 0 ? "" : `deletes the data of ${doomed.join(", ")}, `;
+  const names = doomed.map((id) => volumeNameIn(report, id));
+  const isConfirmed = doomed.every((id) =>
+    confirmedVolumes(call).some((typed) => typed === id || typed === volumeNameIn(report, id)),
+  );
+  const deletes = doomed.length === 0 ? "" : `deletes the data of ${names.join(", ")}, `;
   const what = `this ${deletes}ends the cluster ${name} as it was, for good, and begins another one`;
   if (!isConfirmed && !shell.inIsTerminal)
     throw new Failure(
       exit.rejected,
       what,
-      `to keep the data: aether cluster start; to give it up, add --confirm-volume ${doomed.join(",")}`,
+      `to keep the data: aether cluster start; to give it up, add --confirm-volume ${names.join(",")}`,
     );
   await confirmByName(shell, what, name, call.switched("yes") && isConfirmed && doubtful === undefined);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { FolderReport } from "@aether/node/internal/cluster/recovery/recover-folder";
-import { recoveryNotes, reportText, surelyLost } from "./report-text.ts";
+import { recoveryNotes, reportText, surelyLost, volumeNameIn } from "./report-text.ts";
 
 const at = Date.UTC(2026, 10, 21, 12, 4, 31);
 const report = (more: Partial<FolderReport> = {}): FolderReport => ({
@@ -77,4 +77,11 @@ describe("what is said before a recovery", () => {
     expect(surelyLost(cutOff)).toBeNull();
     expect(line(cutOff, "may not be")).toContain("up to 43 were committed, and this disk cannot tell whether they were these");
   });
+});
+
+it("calls a volume by the name that its application gave it", () => {
+  const volumeNames = { "notes._app.uploads": "notes/uploads" };
+  const inventory = { size: 3, recoveries: 0, former: [], unfinished: [], members: [], volumeNames };
+  expect(volumeNameIn(report({ inventory }), "notes._app.uploads")).toBe("notes/uploads");
+  expect(volumeNameIn(report(), "db.0.data")).toBe("db.0.data");
 });

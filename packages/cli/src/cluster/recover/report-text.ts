@@ -12,6 +12,8 @@ const range = (from: number, to: number): string => (from === to ? `entry ${from
 export const surelyLost = (r: FolderReport): { readonly from: number; readonly to: number } | null =>
   r.committedAnywhere > r.upTo ? { from: r.upTo + 1, to: r.committedAnywhere } : null;
 
+export const volumeNameIn = ({ inventory }: FolderReport, id: string): string => inventory?.volumeNames?.[id] ?? id;
+
 /** What `-o json` says of every recovery. */
 export function summariseRecovery(report: FolderReport) {
   const { cluster, node, member, first, committed, upTo, tail } = report;

@@ -2,7 +2,12 @@
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
-import { findOpenRestore, orderRecoveries, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import {
+  findOpenRestore,
+  isUnplaceable,
+  orderRecoveries,
+  type VolumeRecovery,
+} from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -16,9 +21,6 @@ import { orNull } from "../../base/placement/read.ts";
 export interface NotBack extends LooseEnd {
   readonly volume: string;
 }
-
-/** Several rounds of bids fit into this time. */
-const unplacedMs = 30_000;
 
 /** `isLost` is asked again before each restore: a volume that has come back since the plan may have new writes. */
 export async function bringBack(
@@ -64,10 +66,8 @@ async function restore(session: Session, volume: string, backup: string): Promis
 
 /** A job that no node can take would wait for ever, and is cancelled. */
 export async function awaitJob(session: Session, id: string): Promise<JobShown> {
-  const patientUntil = performance.now() + unplacedMs;
-  const isUnplaced = ({ waiting }: JobShown): boolean =>
-    performance.now() > patientUntil && waiting?.startsWith("no node can take it") === true;
-  const job = await followJob(session, id, undefined, isUnplaced);
+  const since = performance.now();
+  const job = await followJob(session, id, undefined, (shown) => isUnplaceable(shown, performance.now() - since));
   if (job.endedAt !== null) return requireSuccess(job);
   await clientOf(session.api).volumeBackups.cancel(id, once({}));
   throw new Failure(exit.failed, job.waiting ?? "", "");

@@ -35,6 +35,8 @@ export interface MemberInventory {
   readonly former: readonly string[];
   /** `instance` is the machine's id at the vendor. `volumes` have their only data on that member. */
   readonly members: readonly { readonly node: string; readonly instance: string | null; readonly volumes: readonly string[] }[];
+  /** What people call these volumes, by id. */
+  readonly volumeNames?: Readonly<Record<string, string>>;
 }
 
 const proofs = {
@@ -43,7 +45,7 @@ const proofs = {
   declared: { by: "operator", evidence: "the operator has declared it lost in the recovery" },
 } as const;
 
-export function listMemberInventory(world: World): MemberInventory {
+export function listMemberInventory(world: World, nameOf: (volume: string) => string | undefined): MemberInventory {
   const cluster = theCluster(world)?.row;
   const members = allMembers(world)
     .filter(({ left }) => !left)
@@ -54,7 +56,9 @@ export function listMemberInventory(world: World): MemberInventory {
     }));
   const former = allMembers(world).flatMap(({ name, left }) => (left ? [name] : []));
   const unfinished = [...world.all(cloudInstances)].filter(({ row }) => isUnfinished(world, row)).map(({ id }) => id);
-  return { former, unfinished, size: cluster?.size ?? 1, recoveries: cluster?.recoveries?.length ?? 0, members };
+  const ids = members.flatMap(({ volumes }) => volumes);
+  const volumeNames = Object.fromEntries(ids.map((id) => [id, nameOf(id) ?? id]));
+  return { volumeNames, former, unfinished, size: cluster?.size ?? 1, recoveries: cluster?.recoveries?.length ?? 0, members };
 }
 
 /** Whether this is an agent's machine that has not joined yet. Its token is for the old cluster's id, so the leader must make another. */

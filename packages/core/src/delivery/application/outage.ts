@@ -15,7 +15,7 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import { volumesOfWorkload, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
-import { workloads, wantsInstances } from "../../workloads/workload/state.ts";
+import { serviceIdOf, workloads, wantsInstances } from "../../workloads/workload/state.ts";
 import { findServiceFailure } from "./failure.ts";
 import { computeSides, type Side } from "./sides.ts";
 import { services, type Service, endsUpStopped } from "./state.ts";
@@ -25,7 +25,7 @@ import { routeAddresses } from "../routing/addresses.ts";
 import { entrancesBehind } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
 import type { Finding } from "../../kernel/condition.ts";
-import { listNeeded, serviceOrWorkload } from "../../scheduling/workload/trace.ts";
+import { listNeeded } from "../../scheduling/workload/trace.ts";
 import { describeMissingData, volumeUnavailable } from "../../storage/backup/unavailable.ts";
 import { withTypableHints } from "../../workloads/names/resolve.ts";
 import { findClosedRoute, findMissingEntrance, routeClosed, routesUnserved } from "../routing/conditions.ts";
@@ -72,7 +72,7 @@ export function isAffectedBy(world: World, id: string, volume: string): boolean 
 /** Whether the service or workload mounts the volume, or uses a service that needs it. */
 export function needsVolume(world: World, id: string, volume: string): boolean {
   const needed = listNeeded(world, id);
-  return workloadsOfVolume(world, volume).some((user) => needed.has(serviceOrWorkload(world, user)));
+  return workloadsOfVolume(world, volume).some((user) => needed.has(serviceIdOf(world, user)));
 }
 
 const causeOf = (condition: { readonly name: string }, { summary, next }: Finding, outlook: Cause["outlook"]): Cause => ({

@@ -7,11 +7,11 @@ import { certificates } from "../../delivery/certificate/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import { serviceIdOf, workloadsOf } from "../../network/status/refusals.ts";
+import { workloadsOf } from "../../network/status/refusals.ts";
 import { gitSources } from "../../sources/git-source/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { AlertRaised } from "../alert/events.ts";
 import { subjectOf } from "../alert/names.ts";
 import { alerts } from "../alert/state.ts";
@@ -63,7 +63,7 @@ export const explainCommit: Rule<string> = (id, inquiry) => {
 const ofNetwork: Rule<string> = (node, inquiry) => explainNetwork(node, inquiry);
 
 /** By the name of the condition or the built-in rule. */
-const causes: Readonly<Record<string, Rule<string>>> = {
+export const causes: Readonly<Record<string, Rule<string>>> = {
   "workload-failing": ofWorkload,
   "workload-unplaced": ofWorkload,
   "vm-paused": ofWorkload,
@@ -105,8 +105,6 @@ const causes: Readonly<Record<string, Rule<string>>> = {
   "git-source-waiting": ofSource,
   "operation-stopped": stoppedOperation,
 };
-
-export const explainedAlerts: readonly string[] = Object.keys(causes);
 
 /** The findings of these things (NOUN/ID). A service or workload stands for its routes, releases and volumes too. */
 export function listFindingsOf(things: readonly string[], { world, conditions, caller, now }: Inquiry): readonly FindingShown[] {

@@ -8,7 +8,7 @@ import { passwordPathsOf } from "../../delivery/routing/guards.ts";
 import { isHttp } from "../../delivery/routing/plan.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import { isOwn, serviceIdOf, workloadsOf } from "../../network/status/refusals.ts";
+import { isOwn, workloadsOf } from "../../network/status/refusals.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOf, scopedNamesIn } from "../../workloads/names/names.ts";
@@ -17,7 +17,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import { applicationOfSpec, volumesOfWorkload, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { listNames, listNeededServices } from "../../workloads/spec/bindings.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { isTenant, type Inquiry } from "./chain.ts";
 import { clusterTopic, nodeTopic, topicOfThing, workTopic } from "./history.ts";
 

@@ -6,14 +6,13 @@ import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
-import { serviceIdOf } from "../../network/status/refusals.ts";
 import type { VolumeJobRequested } from "../../storage/job/events.ts";
 import { parentOf, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import type { AccessOpened } from "../../workloads/exec/events.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadDeclared, WorkloadRunEnded } from "../../workloads/workload/events.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { changedReleaseKeys, formatKeys } from "../changes/keys.ts";
 import { because, change, link, type Explanation, type Inquiry } from "./chain.ts";
 import {

@@ -10,8 +10,7 @@
 import { deployments } from "../../delivery/deployment/state.ts";
 import { deploymentId } from "../../delivery/release/release.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
-import { serviceIdOf } from "../../network/status/refusals.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { likely, reword, rootOf, type Explanation, type Inquiry } from "./chain.ts";
 import type { Evidence, Onset } from "./evidence.ts";
 import { isHappening, readHappening, type Happening } from "./happenings.ts";

@@ -7,7 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { findOwner, isSharedWith } from "../../workloads/names/grant.ts";
 import { fullNameOf, scopedNameOf } from "../../workloads/names/names.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
-import { templateAt, workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, templateAt, workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { explainAccess } from "../address/explain.ts";
 import { networkAddresses } from "../address/state.ts";
@@ -41,9 +41,6 @@ export function listRefusals(world: World, reader: Reader, filter: RefusalFilter
     .toSorted((a, b) => b.count - a.count)
     .slice(0, listedMax);
 }
-
-/** A release stands for its service. */
-export const serviceIdOf = (world: World, id: string): string => world.get(workloads, id)?.row.spec.service ?? id;
 
 /** The workload with this id, and the releases of the service with it. */
 export const workloadsOf = (world: World, id: string) =>

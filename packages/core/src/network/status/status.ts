@@ -7,12 +7,13 @@ import type { Identity } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { serviceIdOf } from "../../workloads/workload/state.ts";
 import { networkAddresses } from "../address/state.ts";
 import { blockCount, blockPrefix } from "../addressing/blocks.ts";
 import { findEnforcementObstacles } from "../mode/guard.ts";
 import { isRotating, networkNodes, routerOf, type NetworkNodeRow } from "../node/state.ts";
 import type { BrokenPath } from "../protocol/report.ts";
-import { listRefusals, serviceIdOf } from "./refusals.ts";
+import { listRefusals } from "./refusals.ts";
 import type { NetworkNodeShown, NetworkStatus } from "./shapes.ts";
 
 /** With `node`, `nodes` has only that one. */

@@ -14,7 +14,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
-import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { serviceIdOf, wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
 import { isUnderWay, nodeReboots } from "../../maintenance/reboot/state.ts";
 
@@ -22,7 +22,7 @@ import { isUnderWay, nodeReboots } from "../../maintenance/reboot/state.ts";
 const restartMsMax = 600_000;
 
 export function traceWork(world: World, id: string, now: number): Trace {
-  const own = serviceOrWorkload(world, id);
+  const own = serviceIdOf(world, id);
   return { ...traceService(world, own, now), ...(isPreview(world, own) && { isPlanned: true }) };
 }
 
@@ -51,9 +51,6 @@ export function listNeeded(world: World, id: string): ReadonlySet<string> {
     for (const used of workloadsOf(world, each).flatMap(({ row }) => listUsedServices(row.spec.template))) needed.add(used);
   return needed;
 }
-
-/** A release counts as its service. */
-export const serviceOrWorkload = (world: World, id: string): string => world.get(workloads, id)?.row.spec.service ?? id;
 
 function workloadsOf(world: World, id: string): readonly Workload[] {
   const releases = world.by(workloads, "service", id);

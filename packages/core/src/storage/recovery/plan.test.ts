@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { planRecovery, type Survivors } from "./plan.ts";
+import { isUnplaceable, planRecovery, type Survivors } from "./plan.ts";
 
 type Volume = Parameters<typeof planRecovery>[0];
 
@@ -49,4 +49,11 @@ describe("a lost volume", () => {
   it("gets no old data while its peers are ready", () => {
     expect(sourceOf({}, { hasReadyPeers: true }).kind).toBe("none");
   });
+});
+
+it("only a job that no node can take is given up, after 30 s", () => {
+  const waiting = "no node can take it: no room";
+  expect(isUnplaceable({ waiting }, 29_000)).toBe(false);
+  expect(isUnplaceable({ waiting }, 31_000)).toBe(true);
+  expect(isUnplaceable({ waiting: "its instance stops" }, 31_000)).toBe(false);
 });

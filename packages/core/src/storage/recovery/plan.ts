@@ -85,6 +85,13 @@ export const orderRecoveries = (plan: readonly VolumeRecovery[]): readonly Volum
 export const findOpenRestore = ({ jobs }: CatalogShown): JobShown | undefined =>
   jobs.find(({ task, cancelling }) => task.kind === "restore" && task.path === undefined && !cancelling);
 
+/** Several rounds of bids fit into this time. */
+const unplacedMs = 30_000;
+
+/** Such a job would wait for ever, so whoever follows it cancels it. */
+export const isUnplaceable = ({ waiting }: Pick<JobShown, "waiting">, followedMs: number): boolean =>
+  followedMs > unplacedMs && waiting?.startsWith("no node can take it") === true;
+
 export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;

@@ -2,6 +2,7 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { listOnlyAwaited, listUsedServices } from "../spec/bindings.ts";
 import { hasMetricsPort } from "../spec/private-network.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
@@ -226,3 +227,6 @@ function step(row: WorkloadRow, event: Step, at: number): WorkloadRow {
   const wanted = workloadTransitions[event].to;
   return { ...row, wanted, since: at, purgeAt: wanted === "removed" ? at + removedKeptMs : null };
 }
+
+/** A release stands for its service. */
+export const serviceIdOf = (world: World, id: string): string => world.get(workloads, id)?.row.spec.service ?? id;

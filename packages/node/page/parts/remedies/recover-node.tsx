@@ -7,6 +7,7 @@ import {
   formatRecovery,
   hasReadyPeerBesides,
   isLostWith,
+  isUnplaceable,
   orderRecoveries,
   planRecovery,
   type VolumeRecovery,
@@ -108,10 +109,15 @@ async function restore(volume: string, backup: string, reportWait: (why: string)
   const open = findOpenRestore(await readCatalog(volume));
   const body = { task: { kind: "restore", from: volume, backup } };
   const id = open?.id ?? (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), body)).answer.job;
+  const since = performance.now();
   for (; ; await pause()) {
     const { state, endedAt, waiting, outcome } = await call<JobShown>(apiPaths.volumeBackups.job(id));
     if (state === "succeeded") return;
     if (endedAt !== null) throw failure(outcome.fault ?? `its restore has ended as ${state}`, "");
+    if (isUnplaceable({ waiting }, performance.now() - since)) {
+      await post(apiPaths.volumeBackups.cancel(id), {});
+      throw failure(waiting ?? "", "");
+    }
     reportWait(waiting ?? "it is being restored");
   }
 }

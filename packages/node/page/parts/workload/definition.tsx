@@ -66,7 +66,7 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
         rows={ids.map((id) => ({ id, volume: details.get(id) }))}
         keyOf={({ id }) => id}
         columns={{
-          Volume: ({ id }) => <ThingLink thing={`volume/${id}`} />,
+          Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume?.fullName}</ThingLink>,
           Size: ({ volume }) => volume && sizeText(volume.sizeBytes),
           Driver: ({ volume }) => volume?.driver,
           Node: ({ volume }) => volume?.node && <NodeLink name={volume.node} />,

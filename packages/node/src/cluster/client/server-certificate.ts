@@ -17,3 +17,7 @@ export async function readServerCertificate(address: string, timeoutMs: number):
     socket.destroy();
   }
 }
+
+/** The cluster whose CA the certificate names as its issuer, or "". It proves nothing. */
+export const claimedClusterName = (certificate: X509Certificate | undefined): string =>
+  /^O=(.*)$/m.exec(certificate?.issuer ?? "")?.[1] ?? "";

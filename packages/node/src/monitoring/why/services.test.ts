@@ -5,7 +5,7 @@ import { EntranceReported } from "@aether/core/internal/delivery/ingress/events"
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
 import { collectConditions, builtInOf } from "@aether/core/internal/monitoring/alert-rule/rules";
-import { explainedAlerts } from "@aether/core/internal/monitoring/why/alert-rules";
+import { causes } from "@aether/core/internal/monitoring/why/alert-rules";
 import { registry } from "@aether/core/internal/registry";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { AccessOpened } from "@aether/core/internal/workloads/exec/events";
@@ -309,6 +309,6 @@ describe("an alert", () => {
 
   it("has rules only under names that exist", () => {
     const conditions = collectConditions(registry.nouns);
-    expect(explainedAlerts.filter((name) => builtInOf(conditions, name) === undefined)).toEqual([]);
+    expect(Object.keys(causes).filter((name) => builtInOf(conditions, name) === undefined)).toEqual([]);
   });
 });

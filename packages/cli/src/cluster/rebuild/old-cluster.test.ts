@@ -1,0 +1,30 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createServer } from "node:tls";
+import { expect, it, onTestFinished } from "vitest";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { findLivingMembers } from "./old-cluster.ts";
+
+const recovery = { name: "home", clusterSecret: "s".repeat(40), endpoints: [] };
+const member = { clusterId: "c".repeat(32), role: "member", name: "n1", hosts: [], days: 1 } as const;
+
+it.each([
+  { server: "a member", lives: true },
+  { server: "a member whose certificate has expired", request: { until: Date.now() - 60_000 }, lives: true },
+  { server: "a member after a rotation", secret: "r".repeat(40), lives: true },
+  { server: "a member of another cluster", name: "home-2", lives: false },
+])("$server keeps the cluster alive: $lives", async ({ secret = recovery.clusterSecret, name = "home", request, lives }) => {
+  const { certificate, key } = await (await deriveCa(secret, name)).issue({ ...member, ...request });
+  const server = createServer({ cert: certificate, key }, (socket) => socket.on("error", () => undefined));
+  const home = mkdtempSync(join(tmpdir(), "aether-rebuild-"));
+  onTestFinished(() => {
+    server.close();
+    rmSync(home, { recursive: true });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await findLivingMembers(recovery, [address], home)).toEqual(lives ? [address] : []);
+});
