@@ -511,3 +511,22 @@ describe("a new leader", () => {
     expect(fleet.row.last?.note).toContain("a new history begins");
   });
 });
+
+it.each([
+  ["the leader", [0], true],
+  ["a follower", [2], true],
+  ["every member", [0, 1, 2], false],
+])("backups go on without a restart after the repository of %s was moved away", async (_who, places, keepsHistory) => {
+  const fleet = new Fleet(false);
+  trigger(fleet);
+  await fleet.pass(10_000);
+  const before = fleet.row.last!.commit;
+  for (const place of places) rmSync(fleet.members[place]!.home.dir, { recursive: true });
+  fleet.set(1);
+  trigger(fleet);
+  await fleet.pass(2_000);
+  const { commit } = fleet.row.last!;
+  expect(await fleet.heads()).toEqual([commit, commit, commit]);
+  const repository = await fleet.members[0]!.home.repository();
+  expect((await repository.commit(commit)).parents).toEqual(keepsHistory ? [before] : []);
+});

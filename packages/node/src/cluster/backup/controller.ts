@@ -77,6 +77,8 @@ const restoreCheckMs = 1_000;
 interface Leading {
   /** In a later term, another member may have led and recorded backups between two passes. */
   readonly term: number;
+  /** After another loss of its repository, the leader must fetch the history again. A new one would replace that of the others. */
+  readonly losses: number;
   readonly since: number;
   schedule: BackupSchedule;
   readonly unsubscribe: () => void;
@@ -127,17 +129,17 @@ export class BackupController {
     return !this.stopped && backupsOf(this.#options.store.world).open !== null;
   }
 
-  #leads({ term }: Leading): boolean {
+  #leads({ term, losses }: Leading): boolean {
     const { role } = this.#options.store;
-    return role.state === "leader" && role.term === term;
+    return role.state === "leader" && role.term === term && this.#options.home.losses === losses;
   }
 
   /** Does at most one thing that is due, and asks for the next pass. Never rejects for what a disk or another member does. */
   async look(wakeIn = this.#wakeIn, world = this.#options.store.world): Promise<void> {
     this.#wakeIn = wakeIn;
     if (this.stopped || theCluster(world) === undefined) return;
-    const { state, term } = this.#options.store.role;
-    if (state !== "leader" || this.#leading?.term !== term) await this.#endLeading();
+    const { state } = this.#options.store.role;
+    if (this.#leading !== null && !this.#leads(this.#leading)) await this.#endLeading();
     await (state === "leader" ? this.#lead() : this.#follow());
     const at = this.#leading === null ? this.#nextFollowAt(world) : this.#nextLeadAt(world, this.#leading);
     wakeIn(Math.max(this.busy ? pollsMs[0] : passMs, at - this.#options.now()));
@@ -202,7 +204,7 @@ export class BackupController {
   }
 
   #begin(): Leading {
-    const { settings, store, now } = this.#options;
+    const { settings, store, home, now } = this.#options;
     const schedule = new BackupSchedule(settings, now());
     const ours = `backup/${this.#options.cluster.name}`;
     const unsubscribe = store.onApplied((changed) => {
@@ -211,7 +213,16 @@ export class BackupController {
       this.#appliedAt = now();
       if (settings.enabled) this.#wakeIn(passMs);
     });
-    return { term: store.role.term, since: now(), schedule, unsubscribe, writer: null, settled: false, note: "" };
+    return {
+      term: store.role.term,
+      losses: home.losses,
+      since: now(),
+      schedule,
+      unsubscribe,
+      writer: null,
+      settled: false,
+      note: "",
+    };
   }
 
   /**

@@ -67,8 +67,8 @@ export async function reading<A>(d: BackupDeps, work: (reader: BackupReader) => 
     if (error instanceof Refused) return error.rejection;
     if (error instanceof NoSuchCommit) return reject("not_found", error.message, "aether backup list shows what there is");
     if (error instanceof RangeError) return reject("invalid", error.message, "for example setting/cpu_*, node/n1, or a noun");
-    if (error instanceof BackupFault || error instanceof ObjectDamaged)
-      return reject("conflict", error.message, "aether backup verify names what is damaged");
+    if (error instanceof ObjectDamaged) return reject("conflict", error.message, backupFault(error, d.backups.home.dir).hint);
+    if (error instanceof BackupFault) return reject("conflict", error.message, "aether backup verify names what is damaged");
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     const { why, hint } = backupFault(error, d.backups.home.dir);
     return reject("not_ready", `this node's backups cannot be read: ${why}`, hint);

@@ -2,6 +2,7 @@
  * A member's own copy of the backups' git repository: its folder, its listing for other members, and a lock for writers. It is created at
  * first use, so that a disk which cannot hold it breaks only the member's backups.
  */
+import { existsSync } from "node:fs";
 import { chmod, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
@@ -24,6 +25,8 @@ const retiredMax = 2;
 export class RepositoryHome {
   readonly dir: string;
   #opened: Promise<Repository> | null = null;
+  #isOpen = false;
+  #losses = 0;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string) {
@@ -38,8 +41,21 @@ export class RepositoryHome {
     return fileFolder(join(this.dir, packsFolder));
   }
 
+  /** How often the open repository has vanished. A person moves a damaged one away while the member runs. */
+  get losses(): number {
+    this.#forgetIfGone();
+    return this.#losses;
+  }
+
+  #forgetIfGone(): void {
+    if (this.#opened === null || !this.#isOpen || existsSync(this.dir)) return;
+    this.#opened = null;
+    this.#losses += 1;
+  }
+
   /** Opens the repository, and makes it if there is none. Rejects when the disk cannot; the next call tries again. */
   repository(): Promise<Repository> {
+    this.#forgetIfGone();
     this.#opened ??= this.#open().catch((error: unknown) => {
       this.#opened = null;
       throw error;
@@ -48,6 +64,7 @@ export class RepositoryHome {
   }
 
   async #open(): Promise<Repository> {
+    this.#isOpen = false;
     await makeFolder(this.dir, 0o700);
     // The repository holds all settings, so it is closed to other users. A mode that grants access only to a group is kept, and so is that
     // of a folder with another owner.
@@ -56,7 +73,9 @@ export class RepositoryHome {
       // Left by a process that was killed during a push.
       if (name.startsWith(outgoing)) await rm(join(this.dir, name), { recursive: true, force: true });
     }
-    return Repository.create(this.dir);
+    const repository = await Repository.create(this.dir);
+    this.#isOpen = true;
+    return repository;
   }
 
   async head(): Promise<string | null> {
