@@ -93,7 +93,7 @@ export function steeringOf({ id, state, blocker, total, endedAt }: OperationAnsw
     pause: state === "running" && total > 1,
     resume: state === "paused",
     retry,
-    cancel: retry || endedAt === null,
+    cancel: command !== null || endedAt === null,
     skip,
     budget,
     command: hasButton ? null : command,

@@ -1,6 +1,8 @@
 /** The commands against the real rules and routes, with modelled hosts. An operation runs to its end when it is read. */
 import { Readable } from "node:stream";
 import { pathPattern } from "@aether/core/internal/kernel/route";
+import { operationStopped } from "@aether/core/internal/maintenance/operation/conditions";
+import { operations } from "@aether/core/internal/maintenance/operation/state";
 import { showPlan, type RolloutPlanAnswer } from "@aether/core/internal/maintenance/rollout/show";
 import { digestOf, image, RolloutBench } from "@aether/core/internal/maintenance/rollout/testing/rollout-bench";
 import { hostDeployments } from "@aether/core/internal/metal/objects/state";
@@ -182,6 +184,20 @@ it("a rollout begins when its digest is approved, and after a failure goes on wi
   expect(await aether("operation resume", 4)).toContain("has failed at a2");
   expect(await aether("operation resume --retry")).toContain("is completed: 2 of 2 nodes done");
   expect(bench.versions).toEqual(["2", "2"]);
+});
+
+it("the first remedies for a stopped rollout are never refused, and lead past a node that always fails", async () => {
+  deployed("a1", "a2", "a3");
+  bench.host("a2").faults.set(digestOf(2), "panics");
+  bench.deploy(image(2), 'soak = "0s"');
+  bench.settle();
+  const id = bench.operation;
+  const finding = () => operationStopped.check(bench.world.get(operations, id)!.row, id, bench.world, bench.now);
+  const next = (): string => bench.show(id).blocker?.command?.replace("aether ", "") ?? "";
+  expect(finding()).toMatchObject({ next: { command: `aether operation show ${id}` } });
+  while (next().endsWith("--retry")) await aether(next(), 1);
+  await aether(next());
+  expect([finding(), bench.versions]).toEqual([null, ["2", "1", "2"]]);
 });
 
 /** Leaves the deployment stored, with no rollout under way. */

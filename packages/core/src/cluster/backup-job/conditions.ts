@@ -1,10 +1,27 @@
 /** The alert conditions of the cluster's backups. */
-import { post, type Condition } from "../../kernel/condition.ts";
+import { post, type Condition, type Finding } from "../../kernel/condition.ts";
 import { theCluster } from "../cluster/state.ts";
 import type { BackupRow } from "./state.ts";
 
 const reason = ({ why, hint }: { readonly why: string; readonly hint: string }): string =>
   hint === "" ? why : `${why} (${hint})`;
+
+const forcedPush = "aether backup push --force";
+
+/** A remote with commits of another history refuses every plain push. */
+const divergedRemedies: Pick<Finding, "next" | "alternatives"> = {
+  next: {
+    when: "to keep its commits, write another [backup] remote into the cluster file, then",
+    command: "aether cluster apply FILE",
+  },
+  alternatives: [
+    {
+      when: "if you do not need them",
+      command: forcedPush,
+      cost: { kind: "data", text: "the commits that only the remote has" },
+    },
+  ],
+};
 
 export const backupConditions: readonly Condition<BackupRow>[] = [
   {
@@ -32,6 +49,9 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
       // The failure stays in the row when the remote is taken out of the configuration.
       const { backup } = (cluster?.configuration ?? {}) as { readonly backup?: { readonly remote?: unknown } };
       if (pushFailed === null || ((cluster?.configurationIndex ?? 0) > pushFailed.index && backup?.remote == null)) return null;
+      // The row has no kind of failure. Only the hint for a diverged remote names this command.
+      if (pushFailed.hint.includes(forcedPush))
+        return { summary: `backups are not pushed: ${pushFailed.why}`, ...divergedRemedies, needsPerson: true };
       return {
         summary: `backups are not pushed: ${reason(pushFailed)}`,
         next: { when: "fix the cause, then", command: "aether backup push" },

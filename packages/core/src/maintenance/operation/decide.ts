@@ -223,7 +223,7 @@ function validateResumption(operation: Operation, command: Resume, { skipped, re
       `has failed at ${firstFailure.node}`,
       `say what becomes of it: aether operation resume ${id} --retry, or --skip-failed`,
     );
-  const exhausted = retried.find((target) => countTries(target) >= (kind.attemptsMax ?? defaultAttemptsMax));
+  const exhausted = retried.find((target) => isExhausted(operation, target));
   if (exhausted !== undefined)
     return conflict(
       operation,
@@ -234,17 +234,29 @@ function validateResumption(operation: Operation, command: Resume, { skipped, re
 }
 
 /** Why an operation that has ended cannot be resumed, or null. It has not held its nodes since, so other operations may have taken them. */
-function validateReopening({ world, operation }: Pass, skipped: readonly TargetRow[]): Rejection | null {
-  const { id, row } = operation;
-  // A recovery may have lost the end of the log, and with it orders that the nodes have carried out.
-  if (isInherited(world, row.requested.index))
-    return conflict(operation, "is from before the cluster was recovered", "start another");
-  // Only the nodes that it still has to work on matter: those that are not done, not skipped, and not being skipped now.
+function validateReopening(pass: Pass, skipped: readonly TargetRow[]): Rejection | null {
+  const { id, row } = pass.operation;
+  const remainingNodes = listRemainingNodes(pass, skipped);
+  // No open operation of any kind may hold what this one needs: its nodes, or the things, such as volumes, that it holds in their place.
+  const needed = row.holds === undefined ? { nodes: remainingNodes } : { things: row.holds };
+  return outdatedRefusal(pass, remainingNodes) ?? holdRefusal(pass.world, needed, id);
+}
+
+/** The nodes that it still has to work on: those that are not done, not skipped, and not being skipped now. */
+export function listRemainingNodes({ world, operation: { id } }: Pass, skipped: readonly TargetRow[]): readonly string[] {
   const skippedNodes = new Set(skipped.map(({ node }) => node));
-  const remainingNodes = world
+  return world
     .by(targets, "operation", id)
     .filter((target) => !isSettled(target.row) && !skippedNodes.has(target.row.node))
     .map((target) => target.row.node);
+}
+
+/** Unlike a hold, this refusal lasts. */
+export function outdatedRefusal({ world, operation }: Pass, remainingNodes: readonly string[]): Rejection | null {
+  const { row } = operation;
+  // A recovery may have lost the end of the log, and with it orders that the nodes have carried out.
+  if (isInherited(world, row.requested.index))
+    return conflict(operation, "is from before the cluster was recovered", "start another");
   // The old plan would undo the work of a newer operation of the same kind on the same node, also of one that has ended.
   for (const other of world.by(operations, "kind", row.kind)) {
     if (other.row.requested.index <= row.requested.index) continue;
@@ -252,10 +264,11 @@ function validateReopening({ world, operation }: Pass, skipped: readonly TargetR
     if (takenNode !== undefined)
       return conflict(operation, `is out of date: operation ${other.id} has taken ${takenNode} since`, "start another");
   }
-  // No open operation of any kind may hold what this one needs: its nodes, or the things, such as volumes, that it holds in their place.
-  const needed = row.holds === undefined ? { nodes: remainingNodes } : { things: row.holds };
-  return holdRefusal(world, needed, id);
+  return null;
 }
+
+export const isExhausted = ({ kind }: Operation, target: TargetRow): boolean =>
+  countTries(target) >= (kind.attemptsMax ?? defaultAttemptsMax);
 
 const countTries = ({ retries }: TargetRow): number => retries + 1;
 

@@ -2,7 +2,7 @@
 import { reject } from "../../kernel/command.ts";
 import { route, type RouteGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
-import { noSuchOperation } from "./decide.ts";
+import { isExhausted, listRemainingNodes, noSuchOperation, outdatedRefusal } from "./decide.ts";
 import { mayReadEvidence, withholdEvidence } from "./evidence.ts";
 import type { Waiting } from "./kind.ts";
 import { beginTarget, continueTarget, type Move, type Pass } from "./move-target.ts";
@@ -100,7 +100,7 @@ export function showOperation(pass: Pass, limit = targetsMax): OperationAnswer {
   };
 }
 
-/** What the operation waits for, or null. One that has ended by a failure waits for a person, if it can be resumed. */
+/** What the operation waits for, or null. One that has ended by a failure waits for a person. */
 export function blockerOf(pass: Pass): OperationAnswer["blocker"] {
   const { id, row } = pass.operation;
   if (row.ended === null) {
@@ -110,10 +110,29 @@ export function blockerOf(pass: Pass): OperationAnswer["blocker"] {
     const endsByItself = until > pass.now && blocker.command === null && row.stopped === null;
     return { ...blocker, until: endsByItself ? until : null };
   }
-  if (pass.operation.kind.attemptsMax === 1) return null;
   // A reboot has no row in `operations`, and is never resumed after its end.
   if (row.stopped?.as !== "failed" || pass.world.get(operations, id) === undefined) return null;
-  return { why: "it waits for a person: retry, skip or cancel", until: null, command: `aether operation resume ${id} --retry` };
+  return adviseAfterFailure(pass);
+}
+
+/** Names no command that the rules would refuse for good. */
+function adviseAfterFailure(pass: Pass): OperationAnswer["blocker"] {
+  const { operation } = pass;
+  const { id, kind } = operation;
+  const advise = (why: string, command: string) => ({ why, until: null, command });
+  // Without --detach the command would report the old failure as its own.
+  const cancel = advise(
+    "it cannot be resumed: once its nodes are well, cancel it and start another",
+    `aether operation cancel ${id} --detach`,
+  );
+  if (kind.together === true) return cancel;
+  if (kind.attemptsMax === 1) return null;
+  const failures = operation.targets("failure");
+  const exhausted = failures.find((target) => isExhausted(operation, target));
+  if (outdatedRefusal(pass, listRemainingNodes(pass, exhausted === undefined ? [] : failures)) !== null) return cancel;
+  if (exhausted !== undefined)
+    return advise(`${exhausted.node} has no attempt left: skip or cancel`, `aether operation resume ${id} --skip-failed`);
+  return advise("it waits for a person: retry, skip or cancel", `aether operation resume ${id} --retry`);
 }
 
 const byInterest = [

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { Guards } from "../../fencing/fence/guards.ts";
 import type { Command } from "../../kernel/command.ts";
+import { operationStopped } from "../../maintenance/operation/conditions.ts";
+import { operations } from "../../maintenance/operation/state.ts";
 import { OperationBench, operationId as id } from "../../maintenance/operation/testing/operation-bench.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
 import { registry } from "../../registry.ts";
@@ -196,4 +198,19 @@ it("a profile that forbids flips refuses a request, and the approval of one that
   const refusal = { gate: "disabled", message: "gate disabled: the site's profile boxes forbids a bond's flip" };
   expect(outcome(before, approval)).toMatchObject(refusal);
   expect(outcome(after, { type: "FlipBond", id, ...request, digest: after.plan() })).toMatchObject(refusal);
+});
+
+it.each([
+  ["rolled-back", { "b flip": "failed" }],
+  ["needs-operator", { "b flip": "failed", "b revert": "failed" }],
+])("the first remedies for a flip that has ended as %s end its alert, and another flip can start", (state, outcomes) => {
+  const site = new Site().request().approve();
+  const finding = () => operationStopped.check(site.world.get(operations, id)!.row, id, site.world, site.now);
+  Object.assign(site.outcomes, outcomes);
+  expect(site.run()).toBe(state);
+  expect(finding()).toMatchObject({ next: { command: `aether operation show ${id}` } });
+  expect(site.show().blocker?.command).toBe(`aether operation cancel ${id} --detach`);
+  site.must({ type: "CancelOperation", id });
+  expect([finding(), site.show().blocker]).toEqual([null, null]);
+  site.must({ type: "FlipBond", id: "0000abce", ...request, digest: site.plan() });
 });

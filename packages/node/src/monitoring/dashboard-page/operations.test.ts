@@ -49,6 +49,15 @@ it("a failure marks its step, and offers to retry, skip or cancel", () => {
   expect(offered(bench.show())).toEqual({ retry: true, cancel: true });
 });
 
+it("a failure offers no retry once a newer operation has taken its node", () => {
+  const bench = new PatchBench("a");
+  bench.failing.add("a fetch");
+  bench.patch();
+  bench.until();
+  bench.patch({}, "0000abce");
+  expect(offered(bench.show())).toEqual({ cancel: true, command: "aether operation cancel 0000abcd --detach" });
+});
+
 it.each([
   ["aether operation resume ID --skip box7", { skip: "box7" }],
   ["aether operation resume ID --max-unavailable 3", { budget: 3 }],
