@@ -8,7 +8,7 @@ export interface Volume {
   readonly fullName?: string;
   readonly node: string;
   readonly leftovers: readonly { readonly node: string }[];
-  readonly spareCopy?: { readonly node: string };
+  readonly spareCopy?: { readonly node: string; readonly migration: string };
 }
 
 interface Node {

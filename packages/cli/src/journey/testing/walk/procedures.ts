@@ -77,12 +77,15 @@ export async function restoreCluster({ site, nodes, modelBefore, aether }: Scene
     if (nodes.entrances.has(name) && duty !== "on-duty") await aether(`node undrain ${name}`);
 }
 
-export async function migrate({ nodes, model, aether }: Scene, isChosen: (volume: Volume) => boolean): Promise<void> {
+export async function migrate(scene: Scene, isChosen: (volume: Volume) => boolean): Promise<void> {
+  const { nodes, model, aether } = scene;
   const volumes = await nodes.listVolumes();
   const volume = volumes.find(isChosen);
   if (volume === undefined) throw new Fault("a volume is not listed", JSON.stringify(volumes));
-  for (const { fullName, node, spareCopy } of volumes)
-    if (node === volume.node && spareCopy !== undefined) await aether(`volume remove ${fullName} --kept-copy --yes`);
+  await removeKeptCopiesOf(
+    scene,
+    volumes.filter(({ node }) => node === volume.node),
+  );
   const targets = nodes.present.filter((name) => name !== volume.node && !volume.leftovers.some(({ node }) => node === name));
   await aether(`volume migrate ${volume.fullName} --to ${targets[model.period % targets.length]} --yes`);
 }
@@ -108,9 +111,19 @@ export async function shutDown(scene: Scene, name: string): Promise<void> {
   nodes.forget(name);
 }
 
-export async function removeKeptCopies({ nodes, aether }: Scene, node: string): Promise<void> {
-  for (const { fullName, spareCopy } of await nodes.listVolumes())
-    if (spareCopy?.node === node) await aether(`volume remove ${fullName} --kept-copy --yes`);
+export async function removeKeptCopies(scene: Scene, node: string): Promise<void> {
+  const volumes = await scene.nodes.listVolumes();
+  await removeKeptCopiesOf(
+    scene,
+    volumes.filter(({ spareCopy }) => spareCopy?.node === node),
+  );
+}
+
+/** The copies that one migration has left go together, so one command is typed for each migration. */
+async function removeKeptCopiesOf({ aether }: Scene, volumes: readonly Volume[]): Promise<void> {
+  const namesByMigration = new Map<string, Volume["fullName"]>();
+  for (const { fullName, spareCopy } of volumes) if (spareCopy !== undefined) namesByMigration.set(spareCopy.migration, fullName);
+  for (const name of namesByMigration.values()) await aether(`volume remove ${name} --kept-copy --yes`);
 }
 
 export async function replaceNode(scene: Scene): Promise<void> {
