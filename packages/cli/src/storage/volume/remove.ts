@@ -1,4 +1,7 @@
 import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
+import { allItems } from "../../base/context/list-items.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { warn } from "../../workloads/workload/warnings.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -57,6 +60,12 @@ const removeKeptCopy: Run = (call, shell) =>
     if (spareCopy === undefined)
       throw new Failure(exit.notFound, `no node keeps a copy of ${id}`, `see: aether volume show ${id}`);
     const { migration, node } = spareCopy;
+    const { items } = await allItems(api, volumesRoute, {});
+    const companions = items.filter((other) => other.id !== id && other.spareCopy?.migration === migration);
+    warn(
+      shell,
+      companions.map((other) => `the copy of ${other.fullName ?? other.id} goes too, because these volumes moved together`),
+    );
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, once());
     const hint = `the order stands; see: aether node show ${node}`;
