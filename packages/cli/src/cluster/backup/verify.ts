@@ -7,6 +7,9 @@ import { printable } from "../../base/terminal/printable.ts";
 import { commitName, shortCommit } from "../../base/repository/commit-text.ts";
 
 const waitMs = 600_000;
+const repairHint =
+  "hint: each member has its own copy, and --endpoint chooses the one to check\n" +
+  "      move each damaged backup.git away, then: aether backup create\n";
 
 /** `aether backup verify [COMMIT]`. Exit code 1 when it is not intact. */
 export const run: Run = async (call, shell) => {
@@ -16,6 +19,7 @@ export const run: Run = async (call, shell) => {
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const answer = await clientOf(connection.api).backups.verify({ body: { commit }, timeoutMs });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderVerdict(answer));
+    if (!answer.sound && call.output !== "json") shell.err(repairHint);
     return answer.sound ? exit.done : exit.failed;
   } finally {
     connection.close();

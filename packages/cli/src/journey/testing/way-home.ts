@@ -6,10 +6,13 @@ import { expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import type { Operator } from "../../testing/operator.ts";
 
-/** A cluster of three members. The application `notes` has the row "/order", and a backup of it. */
-export interface Site {
+export interface VisitedCluster {
   readonly operator: Operator;
   visit(url: string): Promise<string>;
+}
+
+/** A cluster of three members. The application `notes` has the row "/order", and a backup of it. */
+export interface Site extends VisitedCluster {
   /** Takes the member down in a way that needs no new machine. */
   interrupt(node: string): Promise<void>;
   /** Destroys the node's machine with its disk. */
@@ -19,7 +22,7 @@ export interface Site {
 const pollMs = 2_000;
 /** For so long a remedy may still be printed after it was followed. Then it counts as a circle. */
 const patienceMs = 90_000;
-const patiently = { timeout: patienceMs, interval: pollMs };
+export const patiently = { timeout: patienceMs, interval: pollMs };
 
 export function itLeadsHome(siteOf: () => Site): void {
   const nodeWithData = async () => (await siteOf().operator.json<VolumeShown>("volume", "show", "notes/web.0.data")).node;
@@ -47,8 +50,8 @@ export function itLeadsHome(siteOf: () => Site): void {
   });
 }
 
-/** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. */
-export async function followFirstRemedies(site: Site): Promise<string> {
+/** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. `file` fills in a remedy's FILE. */
+export async function followFirstRemedies(site: VisitedCluster, file = site.operator.file): Promise<string> {
   const followed: string[] = [];
   let previous: string | undefined;
   for (let lastStepAt = performance.now(); ; await sleep(pollMs)) {
@@ -62,7 +65,8 @@ export async function followFirstRemedies(site: Site): Promise<string> {
     if (remedy === undefined || !isSteady || followed.includes(remedy)) continue;
 
     expect(remedy).not.toMatch(/--confirm-volume|--force|--empty| remove /);
-    const { code, stdout, stderr } = await site.operator.run(...argumentsOf(remedy).slice(1), "--yes");
+    const words = argumentsOf(remedy).map((word) => (word === "FILE" ? file : word));
+    const { code, stdout, stderr } = await site.operator.run(...words.slice(1), "--yes");
     const transcript = `${health}\n$ ${remedy}\n${stderr}${stdout}`;
     expect(code, transcript).toBe(exit.done);
     followed.push(remedy);
@@ -71,13 +75,20 @@ export async function followFirstRemedies(site: Site): Promise<string> {
 }
 
 /** A command that only shows something changes nothing, as for the load of the computer that runs this test. */
-function findFirstRemedy(health: string): string | undefined {
+export function findFirstRemedy(health: string): string | undefined {
   const findings = health.split(/^(?=\S)/m);
   const firstRemedies = findings.flatMap((finding) => /^ +.*: aether .*$/m.exec(finding)?.[0] ?? []);
   return firstRemedies.find((line) => !/ to see |aether \w+ (?:list|status)$/.test(line))?.replace(/^.*: (?=aether )/, "");
 }
 
-async function isServed(site: Site): Promise<boolean> {
+/** Types the first command that ends a line of this hint, and returns it. */
+export async function followHint(operator: Operator, hint: string): Promise<string> {
+  const command = /: (aether .*)$/m.exec(hint)?.[1] ?? expect.unreachable(hint);
+  await operator.succeed(...argumentsOf(command).slice(1), "--yes");
+  return command;
+}
+
+export async function isServed(site: VisitedCluster): Promise<boolean> {
   const urls = (await site.operator.run("ingress", "list")).stdout.match(/http:\S+/g) ?? [];
   const answers = await Promise.all(urls.map((url) => site.visit(url).catch(() => "")));
   return answers.includes("rows: /order");
