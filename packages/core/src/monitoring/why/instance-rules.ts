@@ -21,7 +21,7 @@ import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { secretStoreOutages } from "../../workloads/secret-store-outage/state.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { listNeededServices } from "../../workloads/spec/bindings.ts";
-import { newestPathsOf, secretPathsOf } from "../../workloads/spec/secrets.ts";
+import { newestPathsIn, newestPathsOf, referencesIn, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import {
@@ -229,7 +229,8 @@ const refusedConnection: Rule<Failure> = (failure, inquiry) => {
 };
 
 /** The instance has the new value and fails with it; or it has the old one, and a service that it uses has been given the new one. */
-function listSecretCauses({ workload, placement, template, course }: Failure, inquiry: Inquiry): readonly Explanation[] {
+function listSecretCauses(failure: Failure, inquiry: Inquiry): readonly Evidence[] {
+  const { workload, placement, template, course } = failure;
   const { world } = inquiry;
   return newestPathsOf(template, workload.row.spec.tenant).flatMap((path) => {
     const [newest] = listSecretChanges(inquiry, path);
@@ -247,14 +248,20 @@ function listSecretCauses({ workload, placement, template, course }: Failure, in
         return [];
       return { name: fullNameOf(world, id), hasNewValue: readCourse(inquiry, owner, other).newestStart > newest.index };
     });
+    const blame = (effect?: string) => asSecretEvidence(explainSecretChange(inquiry, newest, effect), path, failure);
     const behind = sharing.find((other) => !other.hasNewValue);
-    if (hasNewValue || wasSignalled)
-      return explainSecretChange(inquiry, newest, behind && `, and ${behind.name} was not restarted`);
+    if (hasNewValue || wasSignalled) return blame(behind && `, and ${behind.name} was not restarted`);
     const ahead = sharing.find((other) => other.hasNewValue);
-    return ahead === undefined
-      ? []
-      : explainSecretChange(inquiry, newest, `, and ${ahead.name} was restarted while this instance was not`);
+    return ahead === undefined ? [] : blame(`, and ${ahead.name} was restarted while this instance was not`);
   });
+}
+
+/** A program knows a secret by the variables that hold it, so a failure that names one of them names the secret. */
+function asSecretEvidence(explanation: Explanation, path: string, { workload, template }: Failure): Evidence {
+  const keys = Object.entries(template.environment)
+    .filter(([, value]) => newestPathsIn(referencesIn([value], workload.row.spec.tenant)).includes(path))
+    .map(([variable]) => ({ key: `environment.${variable}`, before: null, after: null }));
+  return { explanation, strength: "conclusive", keys };
 }
 
 /** The reports of about the last two crashes. */
@@ -267,13 +274,11 @@ const changedBeforeOnset: Rule<Failure> = (failure, inquiry) => {
   const { workedUntil, steadyStart, recurs } = course;
   const onset = { at, index, workedUntil, steadyStart, recurs, words: wordsOf(failure) };
   const definition = findTemplateChange(inquiry, workload, template);
-  const changes = [
-    ...(definition !== undefined && (definition.index ?? 0) > course.steadyStart ? [asEvidence(definition)] : []),
-    ...listSecretCauses(failure, inquiry).map((explanation): Evidence => ({ explanation, strength: "conclusive" })),
-  ];
+  const definitions = definition !== undefined && (definition.index ?? 0) > course.steadyStart ? [asEvidence(definition)] : [];
+  const changes = [...definitions, ...listSecretCauses(failure, inquiry)];
   // Its folder and its log are on the node's disk, so it may be unable to say that it has no room.
   const disk = explainNode(node, inquiry, [fullDiskAround(course.failures.slice(-newestFailures))]);
-  const changedKeys = changes.flatMap(({ keys = [] }) => keys.map(({ key }) => key));
+  const changedKeys = definitions.flatMap(({ keys = [] }) => keys.map(({ key }) => key));
   const outside = explainOutside(`workload/${workload.id}`, template, onset.words, changedKeys);
   const evidence = [
     ...changes.filter(({ explanation }) => (explanation.links[0]?.index ?? 0) <= (index ?? Infinity)),

@@ -4,6 +4,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
 import { listFindings } from "@aether/core/internal/monitoring/finding/list";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
 import { describe, expect, it } from "vitest";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
@@ -117,6 +118,20 @@ it("takes a changed variable for proven only if the program names it, and names 
   expect(await site.ask("web")).toMatchObject({ cause: "change", certainty: "proven" });
   site.keepLines("web", "cannot reach pay.example.com");
   expect(await site.chain("web")).toMatch(/because most likely the outside service in PAY fails.*\n\(fault\)$/);
+});
+
+it("blames a changed secret, not the release that added its variable and became healthy, if the program names the variable", async () => {
+  const text = serviceText(1).replace("= 4", "= 1");
+  const site = await serving(text);
+  site.setSecret("shop/options");
+  await site.deploy(text.replace("RELEASE", 'OPTIONS = "${secrets:shop/options}", RELEASE'));
+  site.setSecret("shop/options");
+  const changedAt = site.clock.now();
+  site.reportOf = ({ row }) => (row.placed.at >= changedAt ? exited(9) : {});
+  site.apply([WorkloadRestarted.of("web-r2", {})]);
+  await site.pass();
+  site.keepLines("web-r2", "*** is not allowed in OPTIONS");
+  expect(await site.chain("web")).toMatch(/the secret shop\/options changed\nby ops\nundo: .* --only secret\/shop\/options$/);
 });
 
 it("never says that nothing is wrong while a part of the subject has a finding", async () => {
