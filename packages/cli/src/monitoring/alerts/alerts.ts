@@ -16,7 +16,7 @@ import { readQuery } from "../../base/terminal/stale.ts";
 import { parseSpanFlag } from "../../base/terminal/span.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { formatWhy } from "../why/why-text.ts";
-import { hinted, nearRule } from "./near-names.ts";
+import { hinted, nearAlert, nearRule } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
 import type { Remedy } from "@aether/core/internal/kernel/remedy";
 import { orderByEffect } from "@aether/core/internal/monitoring/finding/order";
@@ -76,7 +76,7 @@ const lasted = ({ since, resolved }: EpisodeShown): string =>
 export const show = withAlerts(async (api, call, shell) => {
   const alert = await resolveAlertId(api, call)
     .then((id) => clientOf(api).alerts.get(id, { query: readQuery(call) }))
-    .catch(hinted(() => nearRule(api, parsePattern(call))));
+    .catch(hinted(() => nearAlert(api, parsePattern(call))));
   const { id, severity, summary, onset = alert.since, resolved, acknowledged, subjects, silences, episodes, flapping } = alert;
   const note = (text: string): string => (text === "" ? "" : `: ${text}`);
   const facts = [
@@ -144,7 +144,7 @@ export const ack = withAlerts(async (api, call, shell) => {
   const options = once({ body: { note: call.text("reason") ?? "" } });
   const { answer, index } = await clientOf(api)
     .alerts.acknowledge(parsePattern(call), options)
-    .catch(hinted(() => nearRule(api, parsePattern(call))));
+    .catch(hinted(() => nearAlert(api, parsePattern(call))));
   printResult(call, shell, { ...answer, index }, `acknowledged ${printable(someOf(answer.alerts, 5))}`);
   return exit.done;
 });

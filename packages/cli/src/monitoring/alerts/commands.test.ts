@@ -94,6 +94,12 @@ it("a receiver is ready only after something has arrived, and fails from a faile
   expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +ready/);
 });
 
+it.each(["show", "ack"])("%s of an unknown subject gives the ids of the rule's alerts", async (verb) => {
+  bench.lose("box1");
+  bench.wait(minutes(1));
+  expect(await typed(`alert ${verb} node-lost:rack/box1`)).toMatch(/^exit 3: .*; that rule fires as node-lost:box1$/);
+});
+
 it("show takes a rule", async () => {
   expect(await typed("alerts show node-lost")).toMatch(/^exit 3: no alert matches node-lost:\*/);
   bench.lose("box1", "box2");

@@ -1,7 +1,8 @@
-/** "Did you mean" for the names of rules and receivers. */
-import { ruleOf } from "@aether/core/internal/monitoring/alert/names";
+/** "Did you mean" for the names of rules, alerts and receivers. */
+import { ruleOf, someOf } from "@aether/core/internal/monitoring/alert/names";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 
 /** Undefined when the name is there, or nothing is near it. */
@@ -17,6 +18,13 @@ export async function nearRule(api: Api, pattern: string): Promise<string | unde
   const rule = ruleOf(pattern);
   if (rule.includes("*")) return undefined;
   return didYouMean(rule, (await clientOf(api).alertRules.list({ query: { consistency: "stale" } })).rules);
+}
+
+/** An alert's id has the id of its subject, which need not be the name that people know. */
+export async function nearAlert(api: Api, pattern: string): Promise<string | undefined> {
+  const { alerts } = await clientOf(api).alerts.list({ query: { consistency: "stale" } });
+  const ids = alerts.filter(({ rule }) => rule === ruleOf(pattern)).map(({ id }) => id);
+  return ids.length === 0 ? nearRule(api, pattern) : `that rule fires as ${printable(someOf(ids, 5))}`;
 }
 
 export const nearReceiver = async (api: Api, name: string): Promise<string | undefined> =>

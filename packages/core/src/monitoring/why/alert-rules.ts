@@ -164,7 +164,11 @@ function findCauseOfFinding(finding: FindingShown, inquiry: Inquiry): Explanatio
   const absence = isOfOtherNode ? explainNode(origin.slice("node/".length), inquiry, absenceRules) : undefined;
   if (absence !== undefined) return absence;
   const things = [...(thing === null ? [] : [`${thing.noun}/${thing.id}`]), ...limitsOf(finding)];
-  return findCause(things, { at: onset ?? now, workedUntil: (onset ?? now) - noticedWithinMs }, [], inquiry);
+  const at = onset ?? now;
+  const lastedUntil = Math.max(at, now - resolvedWithinMs);
+  return findCause(things, { at, workedUntil: at - noticedWithinMs, lastedUntil }, [], inquiry);
 }
 
 const noticedWithinMs = 30_000;
+/** An alert goes on firing for a while after a repair. */
+const resolvedWithinMs = 180_000;

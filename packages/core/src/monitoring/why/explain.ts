@@ -1,5 +1,6 @@
 /** `aether why`: finds the subject, runs its rules, and puts the answer together (docs/internals/monitoring/why.md). */
 import { services } from "../../delivery/application/state.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { machines } from "../../metal/machine/state.ts";
@@ -17,7 +18,7 @@ import type { FindingShown } from "../finding/shapes.ts";
 import { nodesOfAlert } from "../alert/of-node.ts";
 import { alerts, firingAlerts } from "../alert/state.ts";
 import { explainCommit, explainFinding, limitsOf, listFindingsOf } from "./alert-rules.ts";
-import { allOf, isMild, isTenant, link, type Explanation, type Inquiry } from "./chain.ts";
+import { allOf, isMild, isTenant, link, rootOf, type Explanation, type Inquiry } from "./chain.ts";
 import { listCoincidences } from "./coincidences.ts";
 import { explainInstance } from "./instance-rules.ts";
 import { withKeptCause } from "./kept-cause.ts";
@@ -115,9 +116,14 @@ const explainListed = (listed: readonly FindingShown[], inquiry: Inquiry): reado
 /** A program can give wrong answers with every check passing, and whoever asks may have seen one. The suspicion is too weak for an undo. */
 function describeLastChange(things: readonly string[], inquiry: Inquiry): string | undefined {
   const suspect = findCause(things, { at: inquiry.now, workedUntil: 0 }, [], inquiry);
-  if (suspect === undefined) return undefined;
+  if (suspect === undefined || isRollback(suspect, inquiry)) return undefined;
   const chain = suspect.links.map(({ relation, text }, at) => (at === 0 ? text : `${relation} ${text}`)).join(", ");
   return `if it misbehaves all the same, look here first: ${chain}`;
+}
+
+function isRollback(suspect: Explanation, { world }: Inquiry): boolean {
+  const [noun, id = ""] = rootOf(suspect)?.thing.split("/") ?? [];
+  return noun === "deployment" && world.get(deployments, id)?.row.cause === "rollback";
 }
 
 /** Of mild findings the newest comes first: a release that was taken back last week is not what the person is asking about. */

@@ -38,6 +38,8 @@ export interface Happening {
   readonly isFirst?: boolean;
   /** When it began to act, and when it had its whole effect. Default: the time of its entry. */
   readonly span?: { readonly from: number; readonly until: number };
+  /** When a rollback ended its effect. */
+  readonly undoneAt?: number | undefined;
 }
 
 /** `none` is for what is only listed as a coincidence. */
@@ -72,10 +74,10 @@ const release: Reader = ({ event }, inquiry) => {
   const reached = (...states: readonly string[]) => row.timeline.find(({ what }) => states.includes(what))?.at;
   const until = reached("holding", "draining", "completed") ?? inquiry.now;
   const from = (row.release.inPlace ? row.timeline[0]?.at : reached("shifting", "observing")) ?? until;
-  // A failure that has outlasted the rollback of a release does not come from that release.
   const next = deploymentsOf(inquiry.world, serviceOf(event.id)).findLast((each) => each.row.release.number > row.release.number);
-  const isGone = isTakenBack(row.state) || (next?.row.cause === "rollback" && next.row.state === "completed");
-  return { ...describeRelease(inquiry, deployment), span: { from, until }, weight: isGone ? weights.none : weights.definition };
+  const undoneAt = next?.row.cause === "rollback" && next.row.state === "completed" ? next.row.since : undefined;
+  const weight = isTakenBack(row.state) ? weights.none : weights.definition;
+  return { ...describeRelease(inquiry, deployment), span: { from, until }, undoneAt, weight };
 };
 
 /** A person's release is one that needs no new instances, such as one with other routes. */

@@ -94,7 +94,9 @@ function isCleared({ keys, span }: Happening, { event, at, index }: Logged, onse
 }
 
 function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Suspect | undefined {
-  const { explanation, weight, keys, span, isFirst } = happening;
+  const { explanation, weight, keys, span, isFirst, undoneAt } = happening;
+  // A failure that has outlasted the rollback of a release does not come from that release.
+  if (undoneAt !== undefined && undoneAt <= (onset.lastedUntil ?? Infinity)) return undefined;
   const { from = logged.at, until = logged.at } = span ?? {};
   const isNamed = names(onset, explanation, keys);
   if (from > onset.at || (isFirst === true && tie.isNeeded === true)) return undefined;

@@ -2,6 +2,7 @@
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
+import { AlertRuleSet } from "@aether/core/internal/monitoring/alert-rule/events";
 import { listFindings } from "@aether/core/internal/monitoring/finding/list";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
@@ -92,6 +93,39 @@ it("blames neither a release that has served, nor one that came after the failur
   await site.deploy(shop(1, 3));
   await site.pass(60_000);
   expect(await site.ask("web")).toMatchObject({ cause: "unknown", undo: null, note: expect.stringContaining("outside service") });
+});
+
+describe("after a rollback", () => {
+  async function withSecondRelease(): Promise<WhySite> {
+    const site = await serving(serviceText(1));
+    site.apply([AlertRuleSet.of("errors", { settings: { kind: "above", measure: "errors", warning: 5 } })]);
+    await site.pass(5_000);
+    await site.deploy(serviceText(2));
+    await site.pass(20_000);
+    return site;
+  }
+
+  async function rollBack(site: WhySite): Promise<void> {
+    await site.order("RevertService", "web");
+    await site.pass(40_000);
+    expect(site.deployment("web.3").state).toBe("completed");
+  }
+
+  it("an alert that has had no time to end still comes from the release, and not from its rule", async () => {
+    const site = await withSecondRelease();
+    raise(site, "errors:web", "routing");
+    await rollBack(site);
+    expect(await site.chain("shop")).toContain("because most likely release 2 of shop/web");
+    expect(await site.ask("shop")).toMatchObject({ undo: null, next: expect.stringContaining("release 3 was deployed since") });
+    await site.pass(300_000);
+    expect(await site.chain("shop")).not.toContain("release 2");
+  });
+
+  it("the note of a healthy service does not suspect the rollback", async () => {
+    const site = await withSecondRelease();
+    await rollBack(site);
+    expect((await site.ask("shop")).note).toBeUndefined();
+  });
 });
 
 it("does not suspect a change of another service's routes on another host", async () => {
