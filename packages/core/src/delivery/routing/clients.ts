@@ -16,7 +16,8 @@ const mainShare = 0.75;
  */
 export function findMainClient({ clients = [] }: Traffic): number | undefined {
   const served = clients.map(({ requests, errors }) => requests - errors);
-  const sent = clients.map(({ requests, hung }) => requests + hung);
+  // A request whose connection the instance drops is in both counts, so their sum would count it twice.
+  const sent = clients.map(({ requests, hung }) => Math.max(requests, hung));
   return findAboveShare(sent, mainShare) ?? findAboveShare(served, 0.5);
 }
 
