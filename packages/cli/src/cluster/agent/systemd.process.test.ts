@@ -47,7 +47,10 @@ systemctl enable --now aether-agent`);
     it("a folder of any name gets a unit, which a leave removes", async () => {
       const flag = `--data-dir ${quoted(`/srv/it's "100%n" \${HOME}`)}`;
       expect(await on(`${made.command} ${flag}`)).toMatch(/runs as aether-agent-\w{8}\.service/);
-      expect(await on(`aether agent leave ${flag} >&2; find /srv -mindepth 1; find /etc/systemd -name 'aether*'`)).toBe("");
+      // The lab shares /srv/lab between its hosts.
+      expect(
+        await on(`aether agent leave ${flag} >&2; find /srv -mindepth 1 ! -path /srv/lab; find /etc/systemd -name 'aether*'`),
+      ).toBe("");
     });
 
     it("a workload runs as nobody, outlives a restart of the unit, and ends with a leave", async () => {

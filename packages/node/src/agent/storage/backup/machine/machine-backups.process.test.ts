@@ -264,8 +264,15 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-nbd"))("a machine's b
     await backUp(machine);
     await machine.write("root", "write -P 7 41M 1k");
     const { id } = await backUp(machine);
-    const manual = fs.readFileSync(join(import.meta.dirname, "../../../../../../../docs/guides/workloads/vm-backups.md"), "utf8");
-    const script = /restic restore ID[^`]*/.exec(manual)?.[0].replace("ID", id).replace("BYTES", String(sizeBytes)) ?? "false";
+    const manual = fs.readFileSync(
+      join(import.meta.dirname, "../../../../../../../docs/guides/storage/volume-restore.md"),
+      "utf8",
+    );
+    const script =
+      /restic restore ID --target backup\ntruncate[^`]*/
+        .exec(manual)?.[0]
+        .replace("ID", id)
+        .replace("BYTES", String(sizeBytes)) ?? "false";
     const repository = { RESTIC_REPOSITORY: "repository", RESTIC_PASSWORD: "password", RESTIC_CACHE_DIR: "cache" };
     execFileSync("sh", ["-ec", script], { cwd: machine.folder, env: { ...process.env, ...repository }, stdio: "pipe" });
     expect((await readDisks(machine))[0]?.equals(fs.readFileSync(join(machine.folder, "root.raw")))).toBe(true);
