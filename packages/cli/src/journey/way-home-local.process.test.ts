@@ -1,10 +1,10 @@
 /** The bad states of the runbooks that are the same in every place. Each test has its own default cluster on this computer. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { canShift, fakeTime } from "@aether/node/internal/testing/fake-time";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { builtCommand, compileCache } from "../testing/built-command.ts";
 import { expectExit } from "../testing/expect-exit.ts";
@@ -25,6 +25,11 @@ function writeRemote(remote: string): void {
   git("init", "--quiet", "--bare", "--initial-branch=main", remote);
   const withoutRemote = readFileSync(operator.file, "utf8").replace(/^remote = .*/m, "");
   writeFileSync(operator.file, withoutRemote.replace(/^\[backup\]$/m, `[backup]\nremote = "${remote}"`));
+}
+
+async function setSecret(name: string, value: string): Promise<void> {
+  writeFileSync(at("value"), value);
+  await aether(`secret set ${name} @${at("value")}`);
 }
 
 /** The local provider passes no environment on, so the members are started here. They are down afterwards. */
@@ -91,5 +96,18 @@ describe("on this computer, first remedies lead to a served visitor", { timeout:
     await writeWithClocksAhead();
     await aether("cluster start");
     expect(await followFirstRemedies({ operator, visit })).toBe("aether cluster repair-time");
+  });
+
+  it("from a wrong value, by the undo of aether why, which keeps a later change", async () => {
+    await setSecret("notes/options", "--no-warnings");
+    appendFileSync(at("notes.toml"), 'environment = { NODE_OPTIONS = "${secrets:notes/options}" }\n');
+    await aether(`deploy ${at("notes.toml")} --wait`);
+    await setSecret("notes/options", "--no-such-option");
+    await aether("setting set app/limit 20");
+    await expect.poll(() => isServed({ operator, visit }), patiently).toBe(false);
+    const undo = await vi.waitUntil(async () => /^undo: .*/m.exec(await aether("why notes"))?.[0], patiently);
+    expect(await followHint(operator, undo)).toContain("--only secret/notes/options");
+    await expect.poll(() => isServed({ operator, visit }), patiently).toBe(true);
+    expect(await aether("setting show app/limit")).toBe("20\n");
   });
 });
