@@ -1,11 +1,12 @@
 /**
- * `npm run bench -- instances [--agents N] [--each=N] [--replicas=N] [--build NAME=FILE]`: twenty instances for each simulated node, in
- * workloads of 1,000 replicas, until all are placed and reported; then the cluster idles. The lists and
+ * `npm run bench -- instances [--agents N] [--each=N] [--replicas=N] [--idle=SECONDS] [--build NAME=FILE]`: twenty instances for each
+ * simulated node, in workloads of 1,000 replicas, until all are placed and reported; then the cluster idles. The lists and
  * the verdict of `aether health` are timed afterwards.
  */
 import { join } from "node:path";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { WorkloadsAnswer } from "@aether/core/internal/scheduling/workload/routes";
+import { sweepEveryMs } from "@aether/node/internal/cluster/runner/runner";
 import { requireOpenFiles, spentOn } from "./agents/meters.ts";
 import { Market } from "./auctions/market.ts";
 import { commitLine, machineLine } from "./machine.ts";
@@ -16,7 +17,7 @@ import { pause, Stage } from "./stage.ts";
 import { sum } from "./statistics.ts";
 
 const program = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
-const ownFlags = process.argv.filter((word) => /^--(each|replicas)=[1-9]\d*$/.test(word));
+const ownFlags = process.argv.filter((word) => /^--(each|replicas|idle)=[1-9]\d*$/.test(word));
 const valueOf = (flag: string): string | undefined => ownFlags.find((word) => word.startsWith(flag))?.split("=")[1];
 const words = process.argv.slice(2).filter((word) => !ownFlags.includes(word));
 const parsed = parseBench(words, { program, results: "", scratch: "" });
@@ -30,7 +31,8 @@ const instancesPerNode = Number(valueOf("--each") ?? 20);
 const settleMs = 15_000;
 /** A checkpoint follows the last change within a minute. Only then is the cluster idle. */
 const checkpointMs = 55_000;
-const idleMs = 30_000;
+/** By default a whole period, so that the idle time holds exactly one sweep. */
+const idleMs = 1_000 * Number(valueOf("--idle") ?? sweepEveryMs / 1_000);
 const withinMs = 240_000;
 const workloads = Math.ceil((instancesPerNode * options.agents) / replicas);
 const wanted = workloads * replicas;
