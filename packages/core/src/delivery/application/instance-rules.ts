@@ -23,7 +23,7 @@ import * as commands from "./commands.ts";
 import { ServiceSlotsStopped } from "./events.ts";
 import { computeSides, countUnstopped } from "./sides.ts";
 import { visibleService, type Service, endsUpStopped } from "./state.ts";
-import { belowMinimum, deploymentRefusal, restartWarnings, planStart } from "./stop-rules.ts";
+import { belowMinimum, deploymentRefusal, restartWarnings, planStart, startRefusal } from "./stop-rules.ts";
 
 interface Target {
   readonly workload: Workload;
@@ -61,7 +61,7 @@ function stopInstance(world: World, target: Target): Decision {
 /** In a service or a workload that is stopped as a whole, only this instance starts. */
 function startInstance(world: World, target: Target, isEmptied: boolean, context: DecideContext): Decision {
   const { workload, service, instance, instances } = target;
-  const refusal = specRefusal(world, context.actor, workload.row.spec) ?? (service && deploymentRefusal(world, service, "alone"));
+  const refusal = specRefusal(world, context.actor, workload.row.spec) ?? (service && startRefusal(world, service));
   if (refusal != null) return refusal;
   const isWhole = isWhollyStopped(target);
   const isStartQueued = service !== undefined && !endsUpStopped(service.row);

@@ -1,6 +1,6 @@
 /**
  * The commands that stop, start and restart an application or one of its services. The order of an application is queued for each service,
- * and stops.ts gives each its turn. That of one service begins at once, unless the service takes a queued deployment first.
+ * and stops.ts gives each its turn. That of one service begins at once, unless the service takes a deployment first.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
@@ -76,9 +76,10 @@ function orderService(world: World, actor: Identity, service: Service, kind: Ord
   return { events: [...events, ...startSlots(service, kind)], answer: { warnings } };
 }
 
-/** The start of a stopped service waits for its queued deployment, so that the earlier release does not meet a migration. */
+/** The start of a stopped service waits for its deployment, so that the earlier release does not meet a migration. */
 export function planStart(world: World, service: Service): { events: readonly DomainEvent[]; warnings: readonly string[] } {
-  if (findDeploymentBeforeStart(world, service) !== undefined) return { events: queueOrder(service, "start"), warnings: [] };
+  const deployment = findForwardDeployment(world, service.id) ?? findDeploymentBeforeStart(world, service);
+  if (deployment !== undefined) return { events: queueOrder(service, "start"), warnings: [] };
   const events = beginOrder(world, service, "start");
   if (findQueuedDeployment(world, service.id) === undefined) return { events, warnings: [] };
   const name = fullNameOf(world, service.id);
@@ -97,11 +98,15 @@ function orderRefusal(world: World, actor: Identity, service: Service, kind: Ord
   if (kind === "stop") return isStopped === true ? null : deploymentRefusal(world, service, "with-users");
   if (kind === "start" && isStopped !== true && stoppedSlots === undefined) return null;
   // A tenant's policy may have changed since the release was deployed.
-  const refusal = (stable && specRefusal(world, actor, stable.spec)) ?? deploymentRefusal(world, service, "alone");
+  const refusal = (stable && specRefusal(world, actor, stable.spec)) ?? startRefusal(world, service);
   if (refusal !== null || kind === "start") return refusal;
   const releases = computeSides(world, service).running.flatMap(({ workload }) => world.get(workloads, workload) ?? []);
   return releases.flatMap((release) => blockedRestartRefusal(world, release) ?? [])[0] ?? null;
 }
+
+/** The deployment of a stopped service begins and ends by itself within moments, so a start waits for it and is not refused. */
+export const startRefusal = (world: World, service: Service): Rejection | null =>
+  service.row.isStopped === true ? null : deploymentRefusal(world, service, "alone");
 
 /** A deployment would take instances that stop or start for a failure of its release, and roll that back. */
 export function deploymentRefusal(world: World, service: Service, scope: "alone" | "with-users"): Rejection | null {

@@ -84,6 +84,24 @@ describe("a release with a migration, deployed while the application is stopped"
     expect(site.running()).toBe("db ×1, web-r2 ×2");
   });
 
+  it.each([
+    ["StartApplication", "shop", 4],
+    ["StartService", "web", 4],
+    ["StartWorkloadInstance", "web.0", 1],
+  ])("is waited for by a %s that comes when it has just begun", async (type, id, instances) => {
+    const site = await stopAndDeploy();
+    await site.order("StartService", "db");
+    site.isLate = true;
+    site.report("migrate", { phase: "succeeded" });
+    await site.pass();
+    expect(site.deployment("web.2").state).toBe("shifting");
+    await site.order(type, id);
+    expect(site.running()).toBe("db ×1");
+    site.isLate = false;
+    await site.pass(15_000);
+    expect([site.deployment("web.2").state, site.running()]).toEqual(["completed", `db ×1, web-r2 ×${instances}`]);
+  });
+
   it("gives a warning if the service starts while the job's database stays stopped", async () => {
     const site = await stopAndDeploy();
     expect(site.try({ type: "StartService", id: "web" })).toMatchObject({
