@@ -122,11 +122,6 @@ export function listFailingNeeds(
   onset: Onset,
   inquiry: Inquiry,
 ): readonly Evidence[] {
-  const precedes = (need: Explanation): boolean => {
-    const root = rootOf(need);
-    if (need.cause !== "change") return (root?.at ?? 0) <= onset.at + noticedWithinMs;
-    return (root?.at ?? 0) <= onset.at && (root?.index ?? 0) <= (onset.index ?? Infinity);
-  };
   const wasDispensable = ({ links }: Explanation): boolean => (links[0]?.at ?? Infinity) < onset.workedUntil - noticedWithinMs;
   const all = [
     ...listUnmetNeeds(template, nodes, inquiry).map((explanation): Evidence => ({
@@ -135,7 +130,13 @@ export function listFailingNeeds(
     })),
     ...listImpairedNeeds(template, inquiry).map(circumstantial),
   ];
-  return all.filter(({ explanation }) => precedes(explanation));
+  return all.filter(({ explanation }) => precedes(explanation, onset));
+}
+
+export function precedes(need: Explanation, onset: Onset): boolean {
+  const root = rootOf(need);
+  if (need.cause !== "change") return (root?.at ?? 0) <= onset.at + noticedWithinMs;
+  return (root?.at ?? 0) <= onset.at && (root?.index ?? 0) <= (onset.index ?? Infinity);
 }
 
 /**

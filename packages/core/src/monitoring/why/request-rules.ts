@@ -3,7 +3,7 @@ import type { Side } from "../../delivery/application/sides.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { because, countsMs, link, notBefore, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { circumstantial } from "./evidence.ts";
-import { afterStopOfNeed, describeOutside, listFailingNeeds, nodesOf, withOutsideRival } from "./needs.ts";
+import { afterStopOfNeed, describeOutside, listFailingNeeds, listUnmetNeeds, nodesOf, precedes, withOutsideRival } from "./needs.ts";
 import { findCause } from "./suspects.ts";
 
 /** One step of the series, in which somebody has asked. The counts are per second. */
@@ -79,9 +79,12 @@ export function explainRequests(
     first,
   );
   const { template } = side.release.spec;
-  const evidence = [...listFailingNeeds(template, nodesOf(inquiry, service), onset, inquiry), ...around.map(circumstantial)];
+  const nodes = nodesOf(inquiry, service);
+  const evidence = [...listFailingNeeds(template, nodes, onset, inquiry), ...around.map(circumstantial)];
   const cause = findCause([effect.thing], afterStopOfNeed(onset, template, inquiry), evidence, inquiry);
-  const gravity = isFresh && !symptom.mustBeNew ? undefined : "partial";
+  // A need that has failed since the onset comes first. The earlier errors may be over, and no undo of theirs would bring the service back.
+  const isOvertaken = listUnmetNeeds(template, nodes, inquiry).some((need) => !precedes(need, onset));
+  const gravity = isFresh && !symptom.mustBeNew && !isOvertaken ? undefined : "partial";
   if (cause === undefined) return { ...unknown(effect, `aether logs ${name}`), gravity, note: describeOutside(template) };
   return because(notBefore(effect, cause), withOutsideRival(cause, template), gravity);
 }

@@ -95,6 +95,18 @@ it("blames neither a release that has served, nor one that came after the failur
   expect(await site.ask("web")).toMatchObject({ cause: "unknown", undo: null, note: expect.stringContaining("outside service") });
 });
 
+it("puts a used service that is stopped now before errors that began earlier", async () => {
+  const site = await serving();
+  await site.deploy(shop(2));
+  changeTraffic(site, "errors", 5);
+  await site.pass(30_000);
+  await site.order("StopService", "api");
+  expect(await site.ask("web.example.com")).toMatchObject({
+    undo: "aether app start shop/api",
+    others: [{ text: "shop/web answers 100 % of its requests with an error" }],
+  });
+});
+
 describe("after a rollback", () => {
   async function withSecondRelease(): Promise<WhySite> {
     const site = await serving(serviceText(1));
