@@ -19,7 +19,7 @@ async function expectCause(scene: Scene, cause: string): Promise<Why> {
   const why = await ask(scene);
   const links = why.certainty === "likely" ? [...why.chain, ...why.coincidences] : why.chain;
   if (!links.some(({ text }) => text.includes(cause)))
-    throw new Fault(`why does not say: ${cause}`, JSON.stringify(why, null, 1));
+    throw new Fault(`why does not say: ${cause}`, `${links.map(({ text }) => text).join("\n")}\n${JSON.stringify(why)}`);
   return why;
 }
 
@@ -40,11 +40,10 @@ export const plantedFaults: Readonly<Record<string, Move>> = {
     async run(scene) {
       const database = `${scene.name}/${scene.before.settings.databaseName}`;
       await scene.aether(`app stop ${database}`);
-      const { undo, certainty } = await expectCause(scene, `${database} is stopped`);
       const start = `app start ${database}`;
+      const { undo, certainty } = await expectCause(scene, `${database} is stopped`).finally(() => scene.aether(start));
       if (certainty === "proven" && undo !== `aether ${start}`)
         throw new Fault("why prints another undo than the start", String(undo));
-      await scene.aether(start);
     },
   },
   "renamed-table": {
@@ -55,8 +54,8 @@ export const plantedFaults: Readonly<Record<string, Move>> = {
       await sleep(countedMs);
       await scene.aether(`exec ${instance} -- sh program.sh rename-table rows hidden`);
       await sleep(countedMs);
-      await expectCause(scene, `was run in ${instance}`);
-      await scene.aether(`exec ${instance} -- sh program.sh rename-table hidden rows`);
+      const repair = `exec ${instance} -- sh program.sh rename-table hidden rows`;
+      await expectCause(scene, `was run in ${instance}`).finally(() => scene.aether(repair));
       await awaitRecovery(scene);
     },
   },
