@@ -9,10 +9,10 @@ import {
   copyHome,
   exportClusterFile,
   newComputer,
-  renumberHost,
   type Computer,
 } from "../../journey/testing/rented/lost-laptop.ts";
 import { RentedServers } from "../../journey/testing/rented/servers.ts";
+import { renumberHost } from "../../testing/hosts-operator.ts";
 
 const patiently = { timeout: 45_000, interval: 1_500 };
 

@@ -1,5 +1,5 @@
 /** Steps in which a cluster on the hosts lab is managed from other computers than the one that made it. */
-import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { clusterFolder } from "../../../base/home/home.ts";
@@ -53,10 +53,4 @@ export async function exportClusterFile(computer: Computer): Promise<string> {
   writeFileSync(file, await computer.aether("cluster export"));
   expect(await computer.aether(`cluster apply ${file} --dry-run`)).toContain("has all that");
   return file;
-}
-
-/** As a hosting provider would. The operator's ssh knows the machine at its new address. */
-export async function renumberHost({ lab }: RentedServers, host: string, from: string, to: string): Promise<void> {
-  await lab.sh(`ip -n ${host} addr del ${from}/24 dev eth0; ip -n ${host} addr add ${to}/24 dev eth0`);
-  appendFileSync(lab.sshFiles.knownHosts, `${to} ${await lab.on(host, "cat /etc/ssh/ssh_host_ed25519_key.pub")}`);
 }

@@ -2,6 +2,7 @@
 import { volumeOf } from "./blueprint.ts";
 import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
 import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
+import { attachNewComputer, changeAddress, rebuildCluster } from "./loss-procedures.ts";
 import * as expected from "./model.ts";
 import { type Application, type Model, type Store, isDeployed, isSettled } from "./model.ts";
 import { interrupted, overlapping, type Move } from "./move.ts";
@@ -130,15 +131,19 @@ const replaceDeadNode = (giveUp: (node: string) => string): Move => ({
   expect(_, model) {
     model.away = "none";
     model.lostHosts += 1;
-    for (const application of expected.listDeployed(model)) {
-      expected.restore(application, application.backups.at(-1)!.data, model);
-      application.snapshot = null;
-      application.wholeSnapshot = null;
-    }
-    expected.forgetReplaced(model);
+    expected.restoreAfterLoss(model);
   },
   run: (scene) => operator.replaceDeadNode(scene, giveUp),
 });
+
+const rebuild: Move = {
+  when: (_, model) => model.applications.every(isBackedUp),
+  site: "local",
+  isSlow: true,
+  disturbsAll: true,
+  expect: (_, model) => expected.rebuildCluster(model),
+  run: rebuildCluster,
+};
 
 export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   create: {
@@ -266,7 +271,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       run: ({ aether, model }) => aether("backup create", { keep: { field: "commit", variable: `commit${model.period}` } }),
     },
   },
-  "restore-cluster": { newest: restoreCluster(-1), oldest: restoreCluster(0) },
+  "restore-cluster": { newest: restoreCluster(-1), oldest: restoreCluster(0), rebuild },
   drill: {
     cluster: {
       when: (_, { clusterBackups }) => clusterBackups.length > 0,
@@ -276,7 +281,9 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     application: { when: (application) => isDeployed(application) && application.backups.length > 0, run: verifyApplication },
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
     export: { when: always, run: operator.compareExport },
+    attach: { when: always, site: "hosts", run: attachNewComputer },
     disk: { when: isDeployed, run: operator.findDatabaseOnDisk },
+    "set-address": { when: always, site: "hosts", isSlow: true, disturbsAll: true, run: changeAddress },
     ...plantedFaults,
   },
   migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },

@@ -61,7 +61,8 @@ export class Checks {
     const isCalm = step.move.disturbsAll !== true && before.away === "none";
     for (let turn = 0; !signal.aborted && targets.length > 0; turn++) {
       const { application, service } = targets[turn % targets.length]!;
-      if (shouldServe(application, service) && before.away === "none" && model.away === "none") {
+      const hasAllNodes = before.away === "none" && model.away === "none" && this.#nodes.present.length > 0;
+      if (shouldServe(application, service) && hasAllNodes) {
         const visit = await this.#visitor.visit(application.owner, service, model.period);
         // A release that fails has the number of its period, and its worker may answer until the rollback.
         const releases = [findEarlier(application)!.settings.release, application.settings.release, model.period];

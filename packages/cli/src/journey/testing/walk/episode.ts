@@ -49,7 +49,7 @@ export class Episode {
     ]);
     if (refusals.length > 0) {
       // Only a step that reads can fail without leaving something half done.
-      this.isBroken = !/^(back-up|drill)/.test(step.act);
+      this.isBroken = !/^(back-up|drill)/.test(step.act) || step.move.disturbsAll === true;
       this.model = { ...nextPeriod(before), away: expected.away };
       return refusals;
     }

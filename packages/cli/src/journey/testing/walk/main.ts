@@ -1,6 +1,6 @@
 /** `npm run walk`. */
 import { once } from "node:events";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
@@ -80,7 +80,9 @@ async function main(): Promise<number> {
   if (flags.retry) progress.forgetFindings();
   const command = findCommand(flags.build, progress.folder);
   if (command === builtCommand) compileDaemon(join(command, "../aetherd.js"));
-  const walk = new Walk(progress, () => (flags.hosts ? openHostsSite(command) : openLocalSite(command)), print);
+  const openSite = flags.hosts ? openHostsSite : openLocalSite;
+  // A link can be pointed at a new build while the run goes on. Each episode keeps the build that it began with.
+  const walk = new Walk(progress, () => openSite(realpathSync(command)), print);
   const possible = listPossiblePairs();
   // npm passes Ctrl-C on, so it comes twice. The second one must not end this process before its clusters.
   const endings = ["SIGINT", "SIGTERM"];
@@ -99,13 +101,17 @@ async function main(): Promise<number> {
 
 async function run(flags: Flags, walk: Walk, progress: Progress, possible: ReadonlySet<string>): Promise<void> {
   if (flags.reduce !== undefined) return reduceFinding(walk, progress, parseNumber(flags.reduce, 1));
+  const otherSite = flags.hosts ? "local" : "hosts";
   if (flags.steps !== undefined) {
-    await walk.replay(parseSteps(flags.steps.split(",")));
+    const given = parseSteps(flags.steps.split(","));
+    const unfit = given.find(({ move }) => move.site === otherSite);
+    if (unfit !== undefined) throw new Error(`${unfit.name} runs only ${flags.hosts ? "without" : "with"} --hosts`);
+    await walk.replay(given);
     return;
   }
   const skipped = flags.skip === undefined ? [] : selectSteps(flags.skip);
   const chosen = flags.acts === undefined ? allSteps : selectSteps(flags.acts);
-  const steps = allSteps.filter((step) => chosen.includes(step) && !skipped.includes(step));
+  const steps = allSteps.filter((step) => chosen.includes(step) && !skipped.includes(step) && step.move.site !== otherSite);
   const deadline = performance.now() + parseNumber(flags.minutes, Infinity) * 60_000;
   const shouldEnd = (): boolean => performance.now() > deadline || listUnvisited(possible, progress).length === 0;
   const plan = { seed: parseNumber(flags.seed, 1), length: parseNumber(flags.length, episodeSteps), steps, shouldEnd };

@@ -194,6 +194,27 @@ export function forgetReplaced(model: Model): void {
   for (const application of model.applications) application.replaced = {};
 }
 
+/** All applications go back to their newest backups. What lay beside their volumes may be gone. */
+export function restoreAfterLoss(model: Model): void {
+  for (const application of listDeployed(model)) {
+    restore(application, application.backups.at(-1)!.data, model);
+    application.snapshot = null;
+    application.wholeSnapshot = null;
+  }
+  forgetReplaced(model);
+}
+
+/** The new cluster has no history. */
+export function rebuildCluster(model: Model): void {
+  restoreAfterLoss(model);
+  model.clusterBackups = [];
+  model.lostHosts = 0;
+  for (const application of model.applications) {
+    application.previousRelease = null;
+    application.followsGit = false;
+  }
+}
+
 export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
   const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));

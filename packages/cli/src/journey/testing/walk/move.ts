@@ -20,6 +20,8 @@ export interface Move {
   readonly disturbsAll?: boolean;
   /** It takes many times as long as the other moves of its act, so a run makes it only once. */
   readonly isSlow?: boolean;
+  /** The other site cannot do it. */
+  readonly site?: "local" | "hosts";
 }
 
 export interface Scene {

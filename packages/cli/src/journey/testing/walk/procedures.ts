@@ -64,17 +64,22 @@ export async function restoreApplication({ aether }: Scene, application: Applica
   for (const target of targets) await aether(`app restore ${target} --backup $backup${backup.period} --yes`);
 }
 
-export async function restoreCluster({ site, nodes, modelBefore, aether }: Scene, backup: ClusterBackup): Promise<void> {
+export async function restoreCluster(scene: Scene, backup: ClusterBackup): Promise<void> {
+  const { nodes, modelBefore, aether } = scene;
   const leaving = listDeployed(modelBefore).filter(({ owner }) => !(owner in backup.settings));
   const unused = (await nodes.listVolumes()).filter(({ fullName }) =>
     leaving.some(({ settings }) => fullName?.startsWith(`${settings.name}/`)),
   );
   await aether(`backup restore $commit${backup.period} --yes${unused.map(({ id }) => ` --confirm-volume ${id}`).join("")}`);
   // The backup also holds the git sources and the drains of its time, which the operator no longer wants.
-  const { sources } = await site.terminal.readJson<{ sources: { name: string }[] }>("git list");
-  for (const { name } of sources) await aether(`git remove ${name} --yes`);
+  await removeGitSources(scene);
   for (const { name, duty } of await nodes.list())
     if (nodes.entrances.has(name) && duty !== "on-duty") await aether(`node undrain ${name}`);
+}
+
+export async function removeGitSources({ site, aether }: Scene): Promise<void> {
+  const { sources } = await site.terminal.readJson<{ sources: { name: string }[] }>("git list");
+  for (const { name } of sources) await aether(`git remove ${name} --yes`);
 }
 
 export async function migrate(scene: Scene, isChosen: (volume: Volume) => boolean): Promise<void> {
@@ -129,7 +134,7 @@ async function removeKeptCopiesOf({ aether }: Scene, volumes: readonly Volume[])
 export async function replaceNode(scene: Scene): Promise<void> {
   const { site, nodes, model, aether } = scene;
   const name = await findDatabaseNode(scene);
-  if (!site.hasSpareHosts) {
+  if (site.hosts === null) {
     await scaleMembers(scene, model.members + 1);
     return shutDown(scene, name);
   }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-source";
-import { operatorIn } from "../../../testing/hosts-operator.ts";
+import { operatorIn, renumberHost } from "../../../testing/hosts-operator.ts";
 import { Operator } from "../../../testing/operator.ts";
 import { postgresPrograms } from "../guestbook.ts";
 import { getDirectly, getInNamespace, type Answer, type Request } from "./http.ts";
@@ -20,8 +20,8 @@ export interface Site {
   readonly image: string | null;
   /** From the visitor's computer. */
   readonly get: (request: Request) => Promise<Answer>;
-  /** Whether `aether node replace` works here. */
-  readonly hasSpareHosts: boolean;
+  /** Null for a local cluster. */
+  readonly hosts: Hosts | null;
   /** The words of `aether git add` for a repository in the shared folder. */
   gitSource(folder: string): string;
   bootstrap(): Promise<void>;
@@ -34,6 +34,12 @@ export interface Site {
   /** Gives the node that was killed last its power back. */
   powerOn(): Promise<void>;
   close(): Promise<void>;
+}
+
+interface Hosts {
+  findAddress(node: string): Promise<string>;
+  /** Resolves with the host's new address. */
+  renumber(address: string): Promise<string>;
 }
 
 export const membersMax = 5;
@@ -62,7 +68,7 @@ export function openLocalSite(command: string): Site {
     sharedFolder: { here: shared, onNodes: shared },
     image: null,
     get: getDirectly,
-    hasSpareHosts: false,
+    hosts: null,
     gitSource: (folder) => folder,
     async bootstrap() {
       await terminal.read("cluster init cluster.toml --provider local --name walk");
@@ -93,17 +99,29 @@ export async function openHostsSite(command: string): Promise<Site> {
   const terminal = new Terminal(operator);
   const outside = await lab.connectOutsider("visitor", 100);
   let killedHost = "";
-  const findHost = async (node: string): Promise<string> => {
+  let nextAddress = 21;
+  const findAddress = async (node: string): Promise<string> => {
     const { nodes } = await terminal.readJson<{ nodes: { name: string; address: string }[] }>("node list");
     const { address } = nodes.find(({ name }) => name === node)!;
-    return names[addresses.findIndex((each) => address.startsWith(each))]!;
+    return address.split(":")[0]!;
   };
+  const findHost = async (node: string): Promise<string> => names[addresses.indexOf(await findAddress(node))]!;
   return {
     terminal,
     sharedFolder: { here: join(lab.folder, "shared"), onNodes: "/srv/lab" },
     image: "ledger:1",
     get: (request) => getInNamespace(outside, request),
-    hasSpareHosts: true,
+    hosts: {
+      findAddress,
+      async renumber(from) {
+        const index = addresses.indexOf(from);
+        const to = `192.0.2.${nextAddress++}`;
+        terminal.record(`# give ${names[index]} the address ${to}`);
+        await renumberHost({ lab }, names[index]!, from, to);
+        addresses[index] = to;
+        return to;
+      },
+    },
     gitSource: (folder) => `ssh://root@forge${folder} --ssh-key @${lab.folder}/key --known-hosts ${lab.sshFiles.knownHosts}`,
     async bootstrap() {
       const script = join(import.meta.dirname, "../../../../../../fixtures/applications/notes/image.sh");

@@ -1,5 +1,5 @@
 /** The operator's shell. It keeps all that is typed as a script, which runs again in a copy of its folder. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Ended, Operator, Running } from "../../../testing/operator.ts";
 import { Fault } from "./fault.ts";
@@ -40,6 +40,17 @@ export class Terminal {
   writeFile(name: string, text: string): string {
     writeFileSync(join(this.folder, name), text);
     return name;
+  }
+
+  setEnvironment(name: string, value: string): void {
+    this.record(`export ${name}='${value}'`);
+    this.#operator.env[name] = value;
+  }
+
+  /** As on a new computer. */
+  removeHome(): void {
+    this.record('rm -r "$AETHER_HOME"');
+    rmSync(this.#operator.home, { recursive: true });
   }
 
   /** Adds a line to the script, for something that is not done with `aether`. */
