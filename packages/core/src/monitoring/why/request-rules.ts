@@ -3,7 +3,15 @@ import type { Side } from "../../delivery/application/sides.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { because, countsMs, link, notBefore, unknown, type Explanation, type Inquiry } from "./chain.ts";
 import { circumstantial } from "./evidence.ts";
-import { afterStopOfNeed, describeOutside, listFailingNeeds, listUnmetNeeds, nodesOf, precedes, withOutsideRival } from "./needs.ts";
+import {
+  afterStopOfNeed,
+  describeOutside,
+  listFailingNeeds,
+  listUnmetNeeds,
+  nodesOf,
+  precedes,
+  withOutsideRival,
+} from "./needs.ts";
 import { findCause } from "./suspects.ts";
 
 /** One step of the series, in which somebody has asked. The counts are per second. */

@@ -15,8 +15,10 @@ const when: Move["when"] = ({ presence, stopped }, { away }) =>
 const ask = ({ site, before }: Scene): Promise<Why> => site.terminal.readJson<Why>(`why ${hostOf(before.owner, "web")}`);
 
 /** A step just before may be as good a suspect. So beside a cause that is only likely, the planted one may be a rival. */
-async function expectCause(scene: Scene, cause: string): Promise<Why> {
+async function expectCause(scene: Scene, cause: string, repair: string): Promise<Why> {
   const why = await ask(scene);
+  // The episode goes on after a wrong answer, so the repair comes first.
+  await scene.aether(repair);
   const links = why.certainty === "likely" ? [...why.chain, ...why.coincidences] : why.chain;
   if (!links.some(({ text }) => text.includes(cause)))
     throw new Fault(`why does not say: ${cause}`, `${links.map(({ text }) => text).join("\n")}\n${JSON.stringify(why)}`);
@@ -41,7 +43,7 @@ export const plantedFaults: Readonly<Record<string, Move>> = {
       const database = `${scene.name}/${scene.before.settings.databaseName}`;
       await scene.aether(`app stop ${database}`);
       const start = `app start ${database}`;
-      const { undo, certainty } = await expectCause(scene, `${database} is stopped`).finally(() => scene.aether(start));
+      const { undo, certainty } = await expectCause(scene, `${database} is stopped`, start);
       if (certainty === "proven" && undo !== `aether ${start}`)
         throw new Fault("why prints another undo than the start", String(undo));
     },
@@ -55,7 +57,7 @@ export const plantedFaults: Readonly<Record<string, Move>> = {
       await scene.aether(`exec ${instance} -- sh program.sh rename-table rows hidden`);
       await sleep(countedMs);
       const repair = `exec ${instance} -- sh program.sh rename-table hidden rows`;
-      await expectCause(scene, `was run in ${instance}`).finally(() => scene.aether(repair));
+      await expectCause(scene, `was run in ${instance}`, repair);
       await awaitRecovery(scene);
     },
   },
