@@ -39,5 +39,13 @@ export const fixedWalks = {
     "stage:fill-elsewhere@0",
     "kill-node:worker@0",
   ],
-  containers: ["create:same@0", "back-up-app:all@0", "deploy:plain@0", "restore-app:newest@0"],
+  containers: [
+    "create:same@0",
+    "back-up-app:all@0",
+    "deploy:plain@0",
+    "restore-app:newest@0",
+    "migrate:postgres@0",
+    "git:take-over@0",
+    "kill-leader:member@0",
+  ],
 } as const;
