@@ -160,8 +160,13 @@ const stories: readonly (readonly [
     warned(),
   ],
   ["backup-failing:prod critical", "aether backup create", [sample("BackupFailed")], sample("BackupRecorded")],
-  ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed", { hint: "" })], sample("BackupPushed")],
-  ["backup-not-pushed:prod warning", "aether cluster apply FILE", [sample("BackupPushFailed")], sample("BackupPushed")],
+  ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed")], sample("BackupPushed")],
+  [
+    "backup-not-pushed:prod warning",
+    "aether cluster apply FILE",
+    [sample("BackupPushFailed", { diverged: true })],
+    sample("BackupPushed"),
+  ],
   [
     "artifact-not-at-remote:prod warning",
     "aether artifact list",

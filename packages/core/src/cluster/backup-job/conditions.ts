@@ -6,8 +6,6 @@ import type { BackupRow } from "./state.ts";
 const reason = ({ why, hint }: { readonly why: string; readonly hint: string }): string =>
   hint === "" ? why : `${why} (${hint})`;
 
-const forcedPush = "aether backup push --force";
-
 /** A remote with commits of another history refuses every plain push. */
 const divergedRemedies: Pick<Finding, "next" | "alternatives"> = {
   next: {
@@ -17,7 +15,7 @@ const divergedRemedies: Pick<Finding, "next" | "alternatives"> = {
   alternatives: [
     {
       when: "if you do not need them",
-      command: forcedPush,
+      command: "aether backup push --force",
       cost: { kind: "data", text: "the commits that only the remote has" },
     },
   ],
@@ -49,8 +47,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
       // The failure stays in the row when the remote is taken out of the configuration.
       const { backup } = (cluster?.configuration ?? {}) as { readonly backup?: { readonly remote?: unknown } };
       if (pushFailed === null || ((cluster?.configurationIndex ?? 0) > pushFailed.index && backup?.remote == null)) return null;
-      // The row has no kind of failure. Only the hint for a diverged remote names this command.
-      if (pushFailed.hint.includes(forcedPush))
+      if (pushFailed.diverged)
         return { summary: `backups are not pushed: ${pushFailed.why}`, ...divergedRemedies, needsPerson: true };
       return {
         summary: `backups are not pushed: ${reason(pushFailed)}`,

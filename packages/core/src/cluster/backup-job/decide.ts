@@ -61,10 +61,10 @@ export function decidePushed(world: World, command: typeof commands.RecordPush.T
 export function decidePushFailed(world: World, command: typeof commands.FailPush.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
-  const { id, commit, remote, why, hint } = command;
+  const { id, commit, remote, why, hint, diverged } = command;
   const { pushFailed } = backupsOf(world);
-  if (pushFailed !== null && pushFailed.why === why && pushFailed.remote === remote) return nothing;
-  return { events: [events.BackupPushFailed.of(id, { commit, remote, why, hint })] };
+  if (pushFailed?.why === why && pushFailed.remote === remote && pushFailed.diverged === diverged) return nothing;
+  return { events: [events.BackupPushFailed.of(id, { commit, remote, why, hint, ...(diverged && { diverged }) })] };
 }
 
 export function decideDrill(world: World, command: typeof commands.RecordDrill.Type, { actor }: DecideContext): Decision {

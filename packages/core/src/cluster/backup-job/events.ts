@@ -52,6 +52,8 @@ export const pushFailed = {
   remote: diagnostic(1_024),
   why: diagnostic(whyCharsMax),
   hint: diagnostic(whyCharsMax),
+  /** The remote has commits of another history. Only with the feature `findings`. */
+  diverged: Schema.optionalKey(Schema.Literal(true)),
 } as const;
 /** Recorded once for each new reason; the leader keeps retrying. */
 export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", v: 1, level: 1, fields: pushFailed });

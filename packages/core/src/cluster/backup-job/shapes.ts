@@ -52,7 +52,14 @@ const Receipt = Schema.Struct({
 const Failure = Schema.Struct({ why: Text, hint: Text, request: Count, ...entry });
 /** `as`: the commit's name at the remote, where that is another one. */
 const Push = Schema.Struct({ commit: Text, remote: Text, as: Schema.optionalKey(Text), ...entry });
-const PushFailure = Schema.Struct({ commit: Text, remote: Text, why: Text, hint: Text, ...entry });
+const PushFailure = Schema.Struct({
+  commit: Text,
+  remote: Text,
+  why: Text,
+  hint: Text,
+  diverged: Schema.optionalKey(Schema.Literal(true)),
+  ...entry,
+});
 const Drill = Schema.Struct({
   commit: Text,
   sound: Schema.Boolean,

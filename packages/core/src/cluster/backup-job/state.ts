@@ -50,6 +50,8 @@ export interface PushFailure extends Entry {
   readonly remote: string;
   readonly why: string;
   readonly hint: string;
+  /** The remote has commits of another history. */
+  readonly diverged?: true;
 }
 
 /** A drill is a trial restore. It is `sound` if it gives the desired state that the commit's manifest names, and else `why` tells the fault. */

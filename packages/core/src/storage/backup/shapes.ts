@@ -20,6 +20,8 @@ export const JobShown = named(
     node: Schema.NullOr(Text),
     /** What it waits for. */
     waiting: Schema.NullOr(Text),
+    /** It waits because no node can take it. From 0.8.0 on. */
+    unplaced: Schema.optionalKey(Schema.Literal(true)),
     progress: Schema.NullOr(Progress),
     outcome: Outcome,
     /** The due time of a scheduled job. */

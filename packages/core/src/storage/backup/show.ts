@@ -19,24 +19,31 @@ import { isDataGone } from "./gone-data.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
-  const waiting = explainWait(world, job);
+  const wait = showWait(world, job);
   const progress = report?.progress ?? null;
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
   const named = isStandalone(volume) ? {} : fullNameField(world, job.id);
-  return { id: job.id, ...named, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
+  return { id: job.id, ...named, volume, task, state, cancelling, node, ...wait, progress, outcome, ...times };
+}
+
+function showWait(world: World, job: VolumeJob): Pick<JobShown, "waiting" | "unplaced"> {
+  if (!isOpen(job.row)) return { waiting: null };
+  const waiting = explainWait(world, job);
+  // Only an auction without a winner leaves a delay.
+  const { delay } = job.row;
+  return waiting === null && delay !== null ? { waiting: delay, unplaced: true } : { waiting };
 }
 
 const othersText = "its data is ready, and that of the other volumes is not";
 
 function explainWait(world: World, job: VolumeJob): string | null {
-  const { state, node, delay } = job.row;
-  if (!isOpen(job.row)) return null;
+  const { state, node } = job.row;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
   const awaitsOthers = job.row.set !== undefined && job.row.set.passed === undefined && !hasSilentUser(world, job);
   if (state === "staged") return awaitsOthers ? othersText : swapObstacle(world, job);
   if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;
   const dispatch = planDispatch(world, job);
-  return "waits" in dispatch ? dispatch.waits : delay;
+  return "waits" in dispatch ? dispatch.waits : null;
 }
 
 export function showCatalog(world: World, volume: string): CatalogShown {

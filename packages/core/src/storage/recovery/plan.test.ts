@@ -52,8 +52,7 @@ describe("a lost volume", () => {
 });
 
 it("only a job that no node can take is given up, after 30 s", () => {
-  const waiting = "no node can take it: no room";
-  expect(isUnplaceable({ waiting }, 29_000)).toBe(false);
-  expect(isUnplaceable({ waiting }, 31_000)).toBe(true);
-  expect(isUnplaceable({ waiting: "its instance stops" }, 31_000)).toBe(false);
+  expect(isUnplaceable({ unplaced: true }, 29_000)).toBe(false);
+  expect(isUnplaceable({ unplaced: true }, 31_000)).toBe(true);
+  expect(isUnplaceable({}, 31_000)).toBe(false);
 });

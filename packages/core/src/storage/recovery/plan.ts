@@ -89,8 +89,8 @@ export const findOpenRestore = ({ jobs }: CatalogShown): JobShown | undefined =>
 const unplacedMs = 30_000;
 
 /** Such a job would wait for ever, so whoever follows it cancels it. */
-export const isUnplaceable = ({ waiting }: Pick<JobShown, "waiting">, followedMs: number): boolean =>
-  followedMs > unplacedMs && waiting?.startsWith("no node can take it") === true;
+export const isUnplaceable = ({ unplaced }: Pick<JobShown, "unplaced">, followedMs: number): boolean =>
+  followedMs > unplacedMs && unplaced === true;
 
 export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;

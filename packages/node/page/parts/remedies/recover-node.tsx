@@ -111,10 +111,11 @@ async function restore(volume: string, backup: string, reportWait: (why: string)
   const id = open?.id ?? (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), body)).answer.job;
   const since = performance.now();
   for (; ; await pause()) {
-    const { state, endedAt, waiting, outcome } = await call<JobShown>(apiPaths.volumeBackups.job(id));
+    const job = await call<JobShown>(apiPaths.volumeBackups.job(id));
+    const { state, endedAt, waiting, outcome } = job;
     if (state === "succeeded") return;
     if (endedAt !== null) throw failure(outcome.fault ?? `its restore has ended as ${state}`, "");
-    if (isUnplaceable({ waiting }, performance.now() - since)) {
+    if (isUnplaceable(job, performance.now() - since)) {
       await post(apiPaths.volumeBackups.cancel(id), {});
       throw failure(waiting ?? "", "");
     }

@@ -90,7 +90,7 @@ describe("a push", () => {
     expect(desk.asked.length).toBeLessThanOrEqual(14);
     desk.answer = { ok: false, kind: "diverged", why: "it has commits that are not ours" };
     await desk.pass(3_600_000);
-    expect(desk.row.pushFailed?.hint).toContain("--force");
+    expect(desk.row.pushFailed).toMatchObject({ diverged: true, hint: expect.stringContaining("--force") });
     expect(told()).toBe(2);
     desk.taken("a");
     await desk.pass(600_000);

@@ -106,7 +106,10 @@ export class Pusher {
     } else {
       const { why, hint } = pushFault(result, dir, remote);
       log.warn("backup-push-failed", { kind: result.kind, why });
-      if (last !== null) await submit(FailPush.of(cluster.name, { commit: last.commit, remote, why, hint }));
+      // A leader of an earlier release refuses a field that it does not know.
+      const diverged = result.kind === "diverged" && supports(this.#options.store.world, "findings");
+      if (last !== null)
+        await submit(FailPush.of(cluster.name, { commit: last.commit, remote, why, hint, ...(diverged && { diverged }) }));
     }
     return result;
   }

@@ -196,9 +196,11 @@ describe("a restore", () => {
       "cancelled",
       "no node can take it: a2: restic is not installed",
     ]);
+    expect(shown(m, job).unplaced).toBe(true);
     m.box("a2").lacks = {};
     await m.pass(6_000);
     await report(m, job, { staged: true });
+    expect(shown(m, job).unplaced).toBeUndefined();
     expect([shown(m, job).waiting, m.world.get(volumes, id)?.row.node]).toEqual([
       expect.stringContaining("aether fence confirm a1"),
       "a1",
