@@ -116,7 +116,7 @@ describe("backups and snapshots", () => {
     expect(flagsOf(`${noun} restore`)).toEqual(expect.arrayContaining(["backup", "at", "undo", "yes", ...following]));
   });
 
-  it.each(["volume", "workload"])("%s has the common verbs and flags of snapshots", (noun) => {
+  it.each(["volume", "workload", "app"])("%s has the common verbs and flags of snapshots", (noun) => {
     expectVerbs(`${noun} snapshot`, { create: ["name", ...following], list: [], remove: ["yes", ...following] });
     expect(flagsOf(`${noun} restore`)).toContain("snapshot");
   });

@@ -1,6 +1,6 @@
 /** `aether volume …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { allOutputs, confirmVolume, detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { volumeArgument, volumeBackupCommands } from "./backup-commands.ts";
 import { standaloneVolumeCommands } from "./standalone-commands.ts";
 
@@ -105,6 +105,7 @@ export const volumeCommands: readonly CommandSpec[] = [
       { name: "snapshot", kind: "text", placeholder: "NAME", about: "delete only this snapshot" },
       { name: "copy", kind: "text", placeholder: "NODE", about: "delete only this node's DRBD copy", completion: "node" },
       { name: "kept-copy", kind: "switch", about: "delete only the copy that a migration has left" },
+      { ...confirmVolume, about: "with --kept-copy: give up this volume's copy too" },
       yes,
       detach,
       timeout("how long to wait for its node (default 2m)"),

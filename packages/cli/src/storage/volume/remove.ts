@@ -1,10 +1,8 @@
 import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
-import { allItems } from "../../base/context/list-items.ts";
-import { volumesRoute } from "../../base/placement/volumes.ts";
-import { warn } from "../../workloads/workload/warnings.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -12,6 +10,7 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readVolume, requireVolume } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { removalText } from "./backup-text.ts";
+import { confirmCompanions } from "./kept-companions.ts";
 import { run as removeSnapshot } from "./snapshot-remove.ts";
 
 /** `aether volume remove ID`. */
@@ -60,12 +59,7 @@ const removeKeptCopy: Run = (call, shell) =>
     if (spareCopy === undefined)
       throw new Failure(exit.notFound, `no node keeps a copy of ${id}`, `see: aether volume show ${id}`);
     const { migration, node } = spareCopy;
-    const { items } = await allItems(api, volumesRoute, {});
-    const companions = items.filter((other) => other.id !== id && other.spareCopy?.migration === migration);
-    warn(
-      shell,
-      companions.map((other) => `the copy of ${other.fullName ?? other.id} goes too, because these volumes moved together`),
-    );
+    const companions = await confirmCompanions(api, shell, id, spareCopy, confirmedVolumes(call));
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, once());
     const hint = `the order stands; see: aether node show ${node}`;
@@ -80,7 +74,7 @@ const removeKeptCopy: Run = (call, shell) =>
     printResult(
       call,
       shell,
-      { id, node, index, deleted },
+      { id, node, index, deleted, ...(companions.length > 0 && { companions }) },
       `the copy of ${id} on ${node} is ${deleted ? "deleted" : "being deleted"}`,
     );
     return exit.done;
