@@ -54,7 +54,11 @@ export const RecordRefusals = defineCommand({ ...member, type: "RecordRefusals",
 /** Refused: `conflict` when a newer one is recorded, `forbidden` when the signer is somebody else. */
 export const RecordCheckpoint = defineCommand({ ...member, type: "RecordCheckpoint", fields: checkpoint });
 /** Issued by the leader once every member reads the level. A level that is reached already changes nothing. */
-export const RaiseFeatureLevel = defineCommand({ ...member, type: "RaiseFeatureLevel", fields: { level: MemberId } });
+export const RaiseFeatureLevel = defineCommand({
+  ...member,
+  type: "RaiseFeatureLevel",
+  fields: { level: MemberId, dataProtectionIndex: Schema.optionalKey(Index) },
+});
 /** Refused: `conflict` for an older term or a second leader in one. */
 export const RecordLeader = defineCommand({ ...member, type: "RecordLeader", fields: leader });
 /** Issued by a leader whose clock is behind the log. Once for each time at which the log stands still. */

@@ -172,14 +172,15 @@ export function decideLeader(world: World, command: typeof commands.RecordLeader
 }
 
 /** Levels only rise: what was written of a higher one stays in the log. */
-export function decideRaise(world: World, { id, level }: typeof commands.RaiseFeatureLevel.Type): Decision {
+export function decideRaise(world: World, { id, level, dataProtectionIndex }: typeof commands.RaiseFeatureLevel.Type): Decision {
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
   if (level <= row.featureLevel) return { events: [] };
   // The upgrade may lead to a release that reads only a lower level.
   if (upgradeOf(world, id)?.state === "running")
     return reject("conflict", "an upgrade is running", "finish it: aether cluster upgrade");
-  if (level <= featureLevel) return { events: [events.FeatureLevelRaised.of(id, { from: row.featureLevel, level })] };
+  const raise = { from: row.featureLevel, level, ...(dataProtectionIndex !== undefined && { dataProtectionIndex }) };
+  if (level <= featureLevel) return { events: [events.FeatureLevelRaised.of(id, raise)] };
   return reject(
     "invalid",
     `feature level ${level} is not known here; this build reads up to ${featureLevel}`,

@@ -98,7 +98,12 @@ export const FeatureLevelRaised = defineEvent({
   type: "FeatureLevelRaised",
   v: 1,
   level: 1,
-  fields: { from: MemberId, level: MemberId },
+  fields: {
+    from: MemberId,
+    level: MemberId,
+    /** Of a raise from level 7: the entry that had raised the cluster to that level, which no row has. */
+    dataProtectionIndex: Schema.optionalKey(Index),
+  },
 });
 
 /** The cluster file has changed. Members take their settings from the row from here on, and no longer from their own file alone. */

@@ -58,7 +58,7 @@ export interface ClusterRow {
   readonly firstLevel?: number;
   /** Index of the entry that raised it to level 6; not there in a cluster that began with that. */
   readonly level6Index?: number;
-  /** Index of the entry that raised it from level 6 to 8 or above. A raise to level 7 has left no index. */
+  /** Index of the entry that raised it above level 6. There from level 8 on, where git sources may need it. */
   readonly dataProtectionIndex?: number;
   /** The next member number to mint. Numbers only grow. */
   readonly nextMember: number;
@@ -167,6 +167,7 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
         ...(levelSupports(row.featureLevel, "gitSources") &&
           !levelSupports(row.featureLevel, "dataProtection") &&
           levelSupports(event.level, "pruneServing") && { dataProtectionIndex: context.index }),
+        ...(event.dataProtectionIndex !== undefined && { dataProtectionIndex: event.dataProtectionIndex }),
         ...(!levelSupports(row.featureLevel, "privateNetwork") &&
           levelSupports(event.level, "privateNetwork") && { configuration: countingFirst(row.configuration) }),
       };

@@ -16,6 +16,7 @@ import type { NodeId } from "@aether/raft/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
+import { findEarlierRaise } from "../member/earlier-raise.ts";
 import { settledFeatureLevel, type FeatureLevelStatus } from "../member/feature-levels.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
@@ -97,13 +98,14 @@ function featureLevelController(o: LeaderDutiesOptions): NodeController {
         const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
         if (reached >= featureLevel || own === undefined || upgradeOf(world, cluster.name)?.state === "running") return [];
         wakeIn(sampleMs);
-        const level = settledFeatureLevel(
-          member.store,
-          [...heard(), { ...own(), member: member.member, level: featureLevel }],
-          settledMs,
-        );
+        const readSettledLevel = () =>
+          settledFeatureLevel(member.store, [...heard(), { ...own(), member: member.member, level: featureLevel }], settledMs);
+        const level = readSettledLevel();
         if (level === null) return [];
-        const answer = await submit(RaiseFeatureLevel.of(cluster.name, { level }));
+        const earlierRaise = await findEarlierRaise(member.store, cluster.name);
+        // A member may have gone back to an older release during the search.
+        if (readSettledLevel() !== level) return [];
+        const answer = await submit(RaiseFeatureLevel.of(cluster.name, { level, ...earlierRaise }));
         if (answer.ok) log.info("feature-level", { from: reached, level });
         else log.warn("feature-level-refused", { level, reason: answer.rejection.reason, message: answer.rejection.message });
         return [];

@@ -7,6 +7,7 @@ import { unannounced } from "@aether/core/internal/cluster/upgrade/decide";
 import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { trustInWorld } from "@aether/core/internal/identity/signature/state";
 import type { Answer } from "@aether/store/internal/types";
+import { findEarlierRaise } from "../member/earlier-raise.ts";
 import { settledFeatureLevel } from "../member/feature-levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
@@ -53,12 +54,14 @@ async function notWanted(o: OperationDeps, id: string): Promise<Rejection | null
 async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | Rejection> {
   const index = await readPoint(o, "linearizable");
   if (typeof index !== "number") return index;
+  // The search can take seconds, and the statuses must be fresh.
+  const earlierRaise = await findEarlierRaise(o.store, o.cluster.name);
   const statuses = await o.statuses();
   const from = featureLevelOf(o.store.world);
   const level = settledFeatureLevel(o.store, statuses, 0);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
-  const command = RaiseFeatureLevel.of(o.cluster.name, { level });
+  const command = RaiseFeatureLevel.of(o.cluster.name, { level, ...earlierRaise });
   // No retry: before a later try, a member may have gone back to an older release.
   const answer = await new Promise<Answer>((done) =>
     o.gateway.submit({ command, actor: { name: o.node, role: "member" }, request: null }, done),
