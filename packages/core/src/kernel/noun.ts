@@ -3,6 +3,7 @@ import type { CommandType, Rejection } from "./command.ts";
 import type { Condition } from "./condition.ts";
 import type { Controller } from "./controller.ts";
 import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
+import type { Profile } from "./labels.ts";
 import type { RouteGroup } from "./route.ts";
 import type { NounView } from "./view.ts";
 import type { Table, World } from "./world.ts";
@@ -22,6 +23,9 @@ export interface EventType {
   /** Parses a current-version event read from outside (an import, a test); the log's own bytes are trusted. */
   readonly parse: (input: unknown) => DomainEvent;
 }
+
+/** By noun and id: what the backup wants of the things that take part in a restore. It comes from outside. */
+export type RestoreGoals = ReadonlyMap<string, ReadonlyMap<string, unknown>>;
 
 /** How a noun's things go into a backup and come back. What is wanted of a thing is restored; what was seen of it is not. */
 export interface BackupCodec<R = unknown> {
@@ -52,6 +56,8 @@ export interface BackupCodec<R = unknown> {
   readonly restore: (id: string, now: R | undefined, wanted: unknown, world?: World) => readonly DomainEvent[] | string;
   /** Why a plan leaves the thing alone for the sake of another thing, or null. `isChosen` says which things take part in the restore. */
   readonly explainKept?: (world: World, id: string, isChosen: (noun: string, id: string) => boolean) => string | null;
+  /** Why things of this noun need the node to keep its pool, class and labels, and not to get the `restored` ones. Null if they do not. */
+  readonly explainKeptProfile?: (world: World, node: string, restored: Profile, goals: RestoreGoals) => string | null;
   /** Whether a change of the thing is under way that its row does not show yet. Then {@link restore} is asked also if the row is as wanted. */
   readonly isChanging?: (world: World, id: string) => boolean;
   /** The feature level that a wanted state needs, where it has fields that are newer than their events. Asked after {@link restore} has taken it. */

@@ -8,6 +8,8 @@ import { HostKeyTrusted } from "../../metal/host-key/events.ts";
 import { aHostKey } from "../../metal/host-key/testing/samples.ts";
 import { registry } from "../../registry.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { PoolSet } from "../../workloads/pool/events.ts";
+import { defaultPool } from "../../workloads/pool/state.ts";
 import { AgentLabelled } from "../agent/events.ts";
 import { chooseForNewCluster } from "./node-things.ts";
 import { planRestore, type Chosen } from "./plan.ts";
@@ -64,6 +66,17 @@ it("a node that is newer than the backup keeps its pool and its class", () => {
   bench.world.apply([AgentLabelled.of("box", { profile: { ...defaultProfile, class: "gateway", pool: "edge" } })]);
   expect(listChanges(bench, backup)).toEqual(["removed pool spare"]);
   expect(listChanges(bench, backup, (_noun, id) => id === "edge")).toEqual(["removed pool edge"]);
+});
+
+it("a node that is newer than the backup keeps the pool that selects it by a label", () => {
+  const backup = backUp(clusterWith({ n1: "1" }));
+  const bench = clusterWith({ n1: "1", box: "3" });
+  const labels = { site: "edge" };
+  bench.world.apply([
+    PoolSet.of("edge", { pool: { ...defaultPool, selector: labels } }),
+    AgentLabelled.of("box", { profile: { ...defaultProfile, labels } }),
+  ]);
+  expect(listChanges(bench, backup)).toEqual([]);
 });
 
 it("nothing is created for a node that is gone", () => {

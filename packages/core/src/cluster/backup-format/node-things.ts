@@ -2,12 +2,16 @@
  * Decides whether a restore touches a thing that belongs to a node, such as its entrance. Such a thing describes one host, and a restore
  * neither removes nor replaces hosts. So the thing is restored only if the node is the same host in the backup and after the restore.
  */
+import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { isRecord } from "../../kernel/json.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
+import type { RestoreGoals } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
-import type { World } from "../../kernel/world.ts";
+import type { Stored, World } from "../../kernel/world.ts";
 import { diskPolicies, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
-import { pools } from "../../workloads/pool/state.ts";
+import { poolOf, pools } from "../../workloads/pool/state.ts";
+import { Desired } from "../agent/events.ts";
 import { isBoundAgent } from "../agent/restore.ts";
 import { agentLifecycle, agents, isMemberName, type AgentRow } from "../agent/state.ts";
 import type { WantedThing } from "./thing-files.ts";
@@ -34,17 +38,34 @@ export function explainKeptNode(world: World, node: string, backedUp: BackedUpAg
   return isSameHost(agent, backedUp) ? null : `the host of ${node} has joined since the backup: aether node show ${node}`;
 }
 
-const isSameHost = ({ key }: AgentRow, backedUp: BackedUpAgent | undefined): boolean =>
+export const isSameHost = ({ key }: AgentRow, backedUp: BackedUpAgent | undefined): boolean =>
   isRecord(backedUp?.wanted) && backedUp.wanted["key"] === key;
 
-/** What a node that is newer than the backup relies on, as NOUN/ID: its pool, its class, and what the class names. A restore removes none. */
-export function listNeedsOfNewerNode(world: World, agent: AgentRow, backedUp: BackedUpAgent | undefined): readonly string[] {
-  if (isSameHost(agent, backedUp)) return [];
+/** A node of the backup gets its pool, class and labels back, unless a noun objects. Then this gives the reason, and the agent's goal without them. */
+export function findKeptProfile(
+  registry: Registry,
+  world: World,
+  { id, row }: Stored<AgentRow>,
+  goals: RestoreGoals,
+): { readonly why: string; readonly goal: Desired } | null {
+  const goal = goals.get(agents.name)?.get(id);
+  if (!Schema.is(Desired)(goal) || isSameJson(goal.profile, row.profile)) return null;
+  const [reason] = registry.nouns.flatMap(({ backup }) => backup?.explainKeptProfile?.(world, id, goal.profile, goals) ?? []);
+  if (reason === undefined) return null;
+  return {
+    why: `it keeps its pool, class and labels, because ${reason}; to restore them all the same: aether backup restore COMMIT --only agent/${id}`,
+    goal: { ...goal, profile: { ...row.profile, limits: goal.profile.limits } },
+  };
+}
+
+/** What a node that keeps its profile relies on, as NOUN/ID: its pool, its class, and what the class names. A restore removes none. */
+export function listNeedsOfNode(world: World, agent: AgentRow): readonly string[] {
+  const pool = poolOf(world, agent.profile);
   const nodeClass = world.get(nodeClasses, agent.profile.class)?.row;
   const installation = world.get(installProfiles, nodeClass?.profile ?? "")?.row;
   const needs = [
     // The default pool exists without a row.
-    [pools, agent.profile.pool === defaultProfile.pool ? undefined : agent.profile.pool],
+    [pools, pool === defaultProfile.pool ? undefined : pool],
     [nodeClasses, agent.profile.class],
     [installProfiles, nodeClass?.profile],
     [diskPolicies, installation?.diskPolicy],

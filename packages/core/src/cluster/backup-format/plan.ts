@@ -9,7 +9,7 @@ import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
-import { explainKeptNode, type BackedUpAgent, listNeedsOfNewerNode } from "./node-things.ts";
+import { explainKeptNode, findKeptProfile, isSameHost, listNeedsOfNode, type BackedUpAgent } from "./node-things.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 export interface FieldChange {
@@ -90,13 +90,20 @@ export function* planSteps(
     goals.set(noun, ofNoun.set(id, goal));
   }
   const neededBy = new Map<string, string>();
-  for (const { id, row } of world.by(agents, "standing", "active").toSorted((a, b) => byText(a.id, b.id))) {
+  const kept: KeptThing[] = [];
+  for (const agent of world.by(agents, "standing", "active").toSorted((a, b) => byText(a.id, b.id))) {
     if (++examined % stepThings === 0 || due()) yield;
-    if (chosen(agents.name, id))
-      for (const need of listNeedsOfNewerNode(world, row, backedUpAgents.get(id))) neededBy.set(need, id);
+    const { id, row } = agent;
+    if (!chosen(agents.name, id)) continue;
+    if (isSameHost(row, backedUpAgents.get(id))) {
+      const keptProfile = findKeptProfile(registry, world, agent, goals);
+      if (keptProfile === null) continue;
+      goals.get(agents.name)?.set(id, keptProfile.goal);
+      kept.push({ noun: agents.name, id, why: keptProfile.why });
+    }
+    for (const need of listNeedsOfNode(world, row)) neededBy.set(need, id);
   }
   const things: PlannedThing[] = [];
-  const kept: KeptThing[] = [];
   let unchanged = 0;
   for (const { name, backup } of registry.nouns) {
     if (backup === undefined) continue;
@@ -134,7 +141,7 @@ function planThing(
   if (typeof events === "string") return { noun, id, why: events };
   if (events.length === 0) return null;
   const user = wanted === undefined ? neededBy.get(`${noun}/${id}`) : undefined;
-  if (user !== undefined) return { noun, id, why: `${user} has joined since the backup, and uses it: aether node show ${user}` };
+  if (user !== undefined) return { noun, id, why: `${user} uses it, and stays as it is: aether node show ${user}` };
   const node = backup.nodeOf?.(id, wanted);
   const ofNode = node === undefined ? null : explainKeptNode(world, node, backedUpAgents.get(node), wanted);
   const why = ofNode ?? backup.explainKept?.(world, id, chosen) ?? null;

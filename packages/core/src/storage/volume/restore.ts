@@ -23,6 +23,7 @@ import {
   VolumeRebound,
   VolumeUsed,
 } from "./events.ts";
+import { explainKeptProfile } from "./kept-profile.ts";
 import { unbound, unreplicated } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
@@ -48,6 +49,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   folder: "volumes",
   v: 1,
   upcast: {},
+  explainKeptProfile,
   wanted: (row) => {
     const { node, sizeBytes, tenant, used, workload, requestedNode, attachedTo, formerly, origin } = row;
     const standalone = { ...(requestedNode !== undefined && { requestedNode }), ...(attachedTo !== undefined && { attachedTo }) };

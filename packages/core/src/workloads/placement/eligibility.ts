@@ -51,9 +51,11 @@ export function findCandidate(world: World, name: string): Candidate | undefined
 export function mayKeepWork(world: World, name: string, wanted: Constraints): boolean {
   const row = world.get(agents, name)?.row;
   if (row === undefined || !isWorker(row) || row.duty !== "on-duty") return false;
-  const { profile } = row;
-  return mismatch({ name, profile, pool: poolOf(world, profile), isIdle: hasIdleClass(world, profile) }, wanted) === null;
+  return matchesProfile(world, name, row.profile, wanted);
 }
+
+export const matchesProfile = (world: World, name: string, profile: AgentRow["profile"], wanted: Constraints): boolean =>
+  mismatch({ name, profile, pool: poolOf(world, profile), isIdle: hasIdleClass(world, profile) }, wanted) === null;
 
 const isWorker = (row: AgentRow): boolean => agentLifecycle(row) === "active" && !row.observeOnly;
 
