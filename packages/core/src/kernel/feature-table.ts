@@ -235,6 +235,7 @@ export const featureTable = {
   secretsWithData: { level: 8, agents: true, title: "generated secrets in backups and snapshots of volumes" },
   readingBesideDrills: { level: 8, agents: true, title: "readings of a backup during its drill or verification" },
   dataOwners: { level: 8, agents: true, title: "backups and logs that are told apart by their application" },
+  reusedNames: { level: 8, title: "charts and silences that do not pass to the next holder of a name" },
   lapsingRestores: { level: 8, title: "restores that end when a dead node returns" },
   reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
   databaseJournals: { level: 8, agents: true, title: "restores of a database with its journal files" },

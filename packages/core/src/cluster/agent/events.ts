@@ -115,7 +115,14 @@ export const AgentExpected = defineEvent({ ...first, type: "AgentExpected", fiel
 export const AgentJoined = defineEvent({
   ...first,
   type: "AgentJoined",
-  fields: { key: Sha256, token: TokenId, profile: Profile, address: text(64) },
+  fields: {
+    key: Sha256,
+    token: TokenId,
+    profile: Profile,
+    address: text(64),
+    /** The name had a row before. Only with the feature `reusedNames`. */
+    reusesName: Schema.optionalKey(Schema.Literal(true)),
+  },
 });
 /** In the entry of its join or restore. Nothing undoes it: the host has to leave and join again. */
 export const AgentLimitedToObserving = defineEvent({ type: "AgentLimitedToObserving", v: 1, level: 6, fields: {} });

@@ -12,6 +12,7 @@ import { AgentExpected, AgentJoined, AgentLabelled, AgentLimitedToObserving } fr
 import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
+import { supports } from "../cluster/state.ts";
 import { isMachinePool, machinePoolOf } from "./machine-pool.ts";
 
 export const agentsMax = 50_000;
@@ -43,7 +44,7 @@ export const joinRules = [
         `${name} is one of the cluster's own nodes, which cannot only observe`,
         "use a token for another name",
       );
-    const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address });
+    const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address, ...markReusedName(world, name) });
     const limited = observeOnly ? [AgentLimitedToObserving.of(name, {})] : [];
     const answer = { name, ...(observeOnly && { observeOnly }) };
     return { events: [joined, ...limited, AgentTokenUsed.of(tokenId, { node: name })], answer };
@@ -74,6 +75,10 @@ export const joinRules = [
     return tooMany(world, fresh.length) ?? { events: fresh.flatMap((name) => expectInPool(name, pool)), answer };
   }),
 ];
+
+/** For `AgentJoined`. An expected agent counts too, because its row has replaced that of any former host. */
+export const markReusedName = (world: World, name: string): { readonly reusesName?: true } =>
+  world.get(agents, name) !== undefined && supports(world, "reusedNames") ? { reusesName: true } : {};
 
 export const unknownPoolRefusal = (pool: string): Rejection =>
   reject(

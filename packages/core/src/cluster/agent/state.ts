@@ -16,6 +16,8 @@ export interface AgentRow {
   readonly key: string | null;
   /** Index of the entry that gave the name to this key. A host that replaces another has a higher one. */
   readonly incarnation: number;
+  /** The time of that entry, if another host may have had the name before. */
+  readonly nameReusedAt?: number;
   /** Id of the token that it joined with, and the IP address that it came from. */
   readonly token: string | null;
   readonly address: string | null;
@@ -184,7 +186,16 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
   if (event.type === "AgentExpected") return { ...fresh(row, context), managed: true };
   if (event.type === "AgentJoined") {
     const { key, token, profile, address } = event;
-    return { ...fresh(row, context), key, token, profile, address, managed: row !== undefined && row.managed && !row.left };
+    const managed = row !== undefined && row.managed && !row.left;
+    return {
+      ...fresh(row, context),
+      key,
+      token,
+      profile,
+      address,
+      managed,
+      ...(event.reusesName && { nameReusedAt: context.at }),
+    };
   }
   if (event.type === "AgentRestored") {
     const { key, profile, duty, reason, revoked } = event;

@@ -4,6 +4,7 @@
  * returned as the answer `refused`, since a rejection writes nothing.
  */
 import { AgentJoined } from "../../cluster/agent/events.ts";
+import { markReusedName } from "../../cluster/agent/join.ts";
 import { agentLifecycle } from "../../cluster/agent/state.ts";
 import { HostKeyTrusted } from "../host-key/events.ts";
 import { systemDigest } from "../install-protocol/calls.ts";
@@ -94,7 +95,8 @@ export const attemptRules = [
       if (other !== undefined && agentLifecycle(other) === "active")
         return reject("conflict", `another host has joined as node ${node}`);
       const profile = { class: assignment.class, pool, labels, limits: {} };
-      tx.addForAgent(AgentJoined.of(node, { key, token, profile, address: assignment.address ?? boot?.address ?? "" }));
+      const address = assignment.address ?? boot?.address ?? "";
+      tx.addForAgent(AgentJoined.of(node, { key, token, profile, address, ...markReusedName(tx.world, node) }));
       tx.add(events.MachineAgentCertified.of(tx.id, { key }));
       if (hostKey !== undefined) tx.events.push(HostKeyTrusted.of(node, { key: hostKey, source: "installer" }));
       return decided(tx, { node });

@@ -1,11 +1,12 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { dueIds, type Controller } from "../../kernel/controller.ts";
+import { dueIds, reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { AcknowledgeAlerts, EndSilence, ExplainAlert, ForgetAlert, JudgeAlerts, SilenceAlerts, type Firing } from "./commands.ts";
 import * as events from "./events.ts";
 import { alertId, matches } from "./names.ts";
+import { hasChangedOwner, noteApplication } from "./silenced-application.ts";
 import {
   alerts,
   firingAlerts,
@@ -90,7 +91,7 @@ export const silenceRules = [
     const until = at + forMs;
     return {
       events: [
-        events.SilenceSet.of(pattern, { until, because }),
+        events.SilenceSet.of(pattern, { until, because, ...noteApplication(world, pattern) }),
         ...found.flatMap(({ id, row }) => (row.silenced ? [] : events.AlertSilenced.of(id, {}))),
       ],
       answer: { alerts: found.map(({ id }) => id), until },
@@ -99,7 +100,7 @@ export const silenceRules = [
   EndSilence.decidedBy((world, { id: pattern }, { actor, at }) => {
     const row = world.get(silences, pattern)?.row;
     // An operator may have extended it since the leader looked.
-    if (actor.role === "member" && at < (row?.until ?? Infinity)) return { events: [] };
+    if (actor.role === "member" && at < (row?.until ?? Infinity) && !hasChangedOwner(world, pattern)) return { events: [] };
     if (row === undefined) return reject("not_found", `there is no silence ${pattern}`, "see: aether alert silence list");
     const others = silencePatterns(world).filter((other) => other !== pattern);
     const freed = matching(world, pattern).filter(({ id }) => !isCovered(others, id));
@@ -109,8 +110,9 @@ export const silenceRules = [
 
 export const alertExpiry: Controller = {
   name: "alert-expiry",
-  reconcile: (_world, wakeup) => [
+  reconcile: (world, wakeup) => [
     ...dueIds(wakeup, alerts.name).map((id) => ForgetAlert.of(id, {})),
     ...dueIds(wakeup, silences.name).map((id) => EndSilence.of(id, {})),
+    ...reviewEach(world, wakeup, [silences], (id) => (hasChangedOwner(world, id) ? [EndSilence.of(id, {})] : [])),
   ],
 };

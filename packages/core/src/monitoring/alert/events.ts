@@ -112,7 +112,16 @@ export const alertEvents = [
 export type AlertEvent = EventOf<(typeof alertEvents)[number]>;
 
 /** The id is the pattern. */
-export const SilenceSet = defineEvent({ ...first, type: "SilenceSet", fields: { until: Timestamp, because: Note } });
+export const SilenceSet = defineEvent({
+  ...first,
+  type: "SilenceSet",
+  fields: {
+    until: Timestamp,
+    because: Note,
+    /** That of the pattern's subject. Only with the feature `reusedNames`. */
+    application: Schema.optionalKey(text(128)),
+  },
+});
 export const SilenceEnded = defineEvent({ ...first, type: "SilenceEnded", fields: {} });
 
 export const silenceEvents = [SilenceSet, SilenceEnded];

@@ -66,6 +66,6 @@ export const showHistory = (world: World, pattern: string, limit: number): reado
     .slice(0, limit);
 
 export const showSilences = (world: World): readonly SilenceShown[] =>
-  Array.from(world.all(silences), ({ id, row }) => ({ pattern: id, ...row })).toSorted((a, b) =>
-    a.pattern < b.pattern ? -1 : 1,
+  Array.from(world.all(silences), ({ id, row: { until, because, by } }) => ({ pattern: id, until, because, by })).toSorted(
+    (a, b) => (a.pattern < b.pattern ? -1 : 1),
   );

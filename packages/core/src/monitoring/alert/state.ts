@@ -201,6 +201,8 @@ export interface SilenceRow {
   readonly until: number;
   readonly because: string;
   readonly by: string;
+  /** The silence ends when its subject belongs to another application than this. */
+  readonly application?: string;
 }
 
 /** A silence's id is a pattern of the ids of the alerts that it covers. */
@@ -211,7 +213,14 @@ export const evolveSilence = (
   event: SilenceEvent,
   { actor }: EventContext,
 ): SilenceRow | undefined =>
-  event.type === "SilenceSet" ? { until: event.until, because: event.because, by: actor.name } : undefined;
+  event.type === "SilenceSet"
+    ? {
+        until: event.until,
+        because: event.because,
+        by: actor.name,
+        ...(event.application !== undefined && { application: event.application }),
+      }
+    : undefined;
 
 export const silencePatterns = (world: World): readonly string[] => Array.from(world.all(silences), ({ id }) => id);
 

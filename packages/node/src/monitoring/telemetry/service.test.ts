@@ -5,6 +5,7 @@ import { samples as agentEvents } from "@aether/core/internal/cluster/agent/test
 import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { registry } from "@aether/core/internal/registry";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { afterEach, describe, expect, it } from "vitest";
 import type { PeerReply } from "../../cluster/member/peer-http.ts";
 import type { Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -44,7 +45,7 @@ afterEach(async () => {
 });
 
 /** The members x and y, which ask each other without a network. */
-function member(name: "x" | "y", replies: readonly Reply[], joinedAt = 0): TelemetryService {
+function member(name: "x" | "y", replies: readonly Reply[], store = { world }): TelemetryService {
   const ask = async (_method: string, address: string, path: string): Promise<PeerReply> => {
     const other = running.get(address)?.service;
     if (other === undefined) return { ok: false, why: "down" };
@@ -56,7 +57,7 @@ function member(name: "x" | "y", replies: readonly Reply[], joinedAt = 0): Telem
   const dataDir = mkdtempSync(join(tmpdir(), "aether-telemetry-"));
   const service = new TelemetryService({
     dataDir,
-    store: { world, entries: async () => ({ entries: [{ at: joinedAt }] }) as never },
+    store,
     names: () => replies.map((reply) => reply.name),
     newest: (names) => Promise.resolve(replies.filter((reply) => names.includes(reply.name))),
     ask: () => Promise.resolve([]),
@@ -96,7 +97,18 @@ describe("a member's telemetry", () => {
   });
 
   it("shows nothing of the host that had the node's name before", async () => {
-    const x = member("x", [{ name: "a1", ageMs: 0, body: telemetryOf(9) }], t0 + 10_000);
+    const bench = readyCluster(3);
+    const joinHost = (digit: string): void => {
+      const key = digit.repeat(64);
+      bench.try({ type: "CreateAgentToken", id: digit.repeat(12), hash: key, name: "a1" });
+      bench.try({ type: "JoinAgent", id: "a1", hash: key, key, address: "192.0.2.1" }, memberOf("n1"));
+    };
+    joinHost("1");
+    bench.try({ type: "RevokeAgent", id: "a1", reason: "sold" });
+    joinHost("2");
+    const replayed = makePlainWorld(registry);
+    for (const events of bench.entries) replayed.apply(events, { at: t0 + 10_000 });
+    const x = member("x", [{ name: "a1", ageMs: 0, body: telemetryOf(9) }], { world: replayed });
     for (const at of [t0, t0 + 10_000]) {
       await x.series("a1", {});
       await x.feed.round(at);

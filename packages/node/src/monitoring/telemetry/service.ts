@@ -22,7 +22,6 @@ import type { Log } from "../../base/process/log.ts";
 import { growthLeft } from "../../base/process/spare-disk.ts";
 import { trafficReader } from "../../delivery/routing/read-traffic.ts";
 import { handle, handleRaw, provide, type Handler } from "../../cluster/server/handler.ts";
-import { readEntryTime } from "../history/times.ts";
 import { Collector, type CollectorPorts } from "./collector.ts";
 import { History } from "./history.ts";
 import { TrafficHistory } from "./traffic-history.ts";
@@ -30,7 +29,7 @@ import { usageSeriesHandlers, type UsageParts } from "./usage-handlers.ts";
 
 export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest">, Pick<UsageParts, "ask"> {
   readonly dataDir: string;
-  readonly store: Pick<EventStore, "world" | "entries">;
+  readonly store: Pick<EventStore, "world">;
   /** It is closed with the service. */
   readonly http: PeerHttp;
   /** Where the other members are dialled. */
@@ -83,15 +82,11 @@ export class TelemetryService {
 
   /** The history is kept by name, so the steps before the present host joined are left empty. */
   async series(name: string, query: SeriesQuery): Promise<Series | Rejection> {
-    const { store } = this.#parts;
-    const agent = store.world.get(agents, name)?.row;
+    const agent = this.#parts.store.world.get(agents, name)?.row;
     if (agent === undefined)
       return reject("not_found", `there is no agent ${name}, and only agents measure`, "aether node list --role agent");
     const series = await this.#readSeries(name, query);
-    if ("rejected" in series) return series;
-    // The log may no longer have the entry of the join. The row has its time until the node's duty changes.
-    const timeInRow = agent.since.index === agent.incarnation ? agent.since.at : 0;
-    return emptyBefore(series, (await readEntryTime(store, agent.incarnation)) ?? timeInRow);
+    return "rejected" in series || agent.nameReusedAt === undefined ? series : emptyBefore(series, agent.nameReusedAt);
   }
 
   /** Gaps in this member's history are filled from the other members. */

@@ -1,6 +1,8 @@
+import { alertExpiry } from "@aether/core/internal/monitoring/alert/decide";
+import { silencePatterns } from "@aether/core/internal/monitoring/alert/state";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
-import { operator } from "@aether/core/internal/testing/rules-bench";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { findLogTarget } from "@aether/core/internal/workloads/exec/log-sources";
 import { selectsLog } from "@aether/core/internal/workloads/logs/search";
 import { describe, expect, it } from "vitest";
@@ -90,4 +92,28 @@ it("a renamed application keeps its backups and logs from a new one of its forme
   expect(await ownerInOrder(site, "blog-db.0.data")).toMatchObject({ application: "blog", renamedVolumes: [id] });
   expect(findsLogOfBlog(site, "news")).toBe(true);
   expect(findsLogOfBlog(site, "blog")).toBe(false);
+});
+
+describe("the silences of a service and its volume", () => {
+  const patterns = ["*:a1", "*:db", `volume-full:${id}`];
+
+  async function listSilencesAfter(change: (site: Site) => Promise<unknown>): Promise<readonly string[]> {
+    const site = await backedUpBlog();
+    for (const pattern of patterns) site.must("SilenceAlerts", pattern, { forMs: 86_400_000, because: "" });
+    await change(site);
+    for (const command of alertExpiry.reconcile(site.world, { changed: new Set(), due: [], sweep: true }, 0))
+      site.try(command, memberOf("n1"));
+    return silencePatterns(site.world).toSorted();
+  }
+
+  const replaceBy = (name: string) => (site: Site) => removeBlog(site).then(() => site.deploy(blueprintOf(name)));
+
+  it("end when another application gets the id", async () => {
+    expect(await listSilencesAfter(replaceBy("wiki"))).toEqual(["*:a1"]);
+  });
+
+  it("stay when their application is made again or renamed", async () => {
+    expect(await listSilencesAfter(replaceBy("blog"))).toEqual(patterns);
+    expect(await listSilencesAfter((site) => site.order("RenameApplication", "blog", { to: "news" }))).toEqual(patterns);
+  });
 });
