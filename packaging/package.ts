@@ -1,7 +1,7 @@
 /**
  * `npm run package`: what people install, in dist/: the npm package, a Debian package, an RPM and a bundle for each processor, the
  * image for Kubernetes, and their digests.
- * What for: docs/start/install.md.
+ * What for: docs/handbook/install.md.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

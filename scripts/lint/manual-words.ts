@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../suites/tree.ts";
 
-const folders = ["docs/start", "docs/concepts", "docs/guides", "docs/runbooks", "docs/reference"];
+const folders = ["docs/handbook", "docs/start", "docs/concepts", "docs/guides", "docs/runbooks", "docs/reference"];
 
 const privateWords = [
   { word: /\bbox(es)?\b/i, instead: "host" },

@@ -5,14 +5,14 @@ import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
 
 const docs = join(import.meta.dirname, "../../../docs");
-/** The second needs machines to log in to: hosts/pages.process.test.ts types it. The others have no transcript. */
-const untyped = ["README.md", "machine-lost.md", "rollout-stopped.md", "bond-flip.md", "clock-ahead.md", "laptop-lost.md"];
+/** These have no transcript. */
+const untyped = ["README.md", "rollout-stopped.md", "bond-flip.md", "clock-ahead.md"];
 const runbooks = readdirSync(join(docs, "runbooks")).filter((name) => name.endsWith(".md") && !untyped.includes(name));
 const pages = [
   "start/getting-started.md",
   "guides/cluster/backup.md",
   "reference/events.md",
-  "guides/identity/operators.md",
+  "handbook/operators.md",
   "guides/cluster/settings.md",
   "guides/workloads/workloads.md",
   ...runbooks.map((name) => `runbooks/${name}`),

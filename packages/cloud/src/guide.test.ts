@@ -1,10 +1,10 @@
-/** docs/guides/providers/writing-a-provider.md says what the tiny provider does, in its own words. */
+/** docs/internals/writing-a-provider.md says what the tiny provider does, in its own words. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 
 const root = join(import.meta.dirname, "../../..");
-const page = readFileSync(join(root, "docs/guides/providers/writing-a-provider.md"), "utf8");
+const page = readFileSync(join(root, "docs/internals/writing-a-provider.md"), "utf8");
 const folder = "packages/cloud/src/testing/tiny-provider";
 
 /** Lines without what is before the least indented of them. */

@@ -60,7 +60,7 @@ describe.skipIf(!isOnPath("mdbook"))("the manual as a site (needs mdbook)", { ti
     await page.getByRole("searchbox").fill("production checklist");
     await page.getByRole("searchbox").press("End");
     await page.locator("#mdbook-searchresults a").first().click();
-    await page.waitForURL(/guides\/cluster\/production\.html/);
+    await page.waitForURL(/handbook\/production\.html/);
     expect(await page.locator("#mdbook-sidebar a.active").innerText()).toBe("Production checklist");
   });
 });

@@ -40,7 +40,7 @@ export async function readForReview(call: Invocation, shell: Shell, owner?: stri
     const { names, skipped } = await inFile(file, listed.catch(throwAsFailure));
     for (const name of names) {
       const fault = findSecretFault(name, fileOf);
-      if (fault !== undefined) throw usage(printable(`${file}: the secret ${name} ${fault}`), "see docs/guides/sources/git.md");
+      if (fault !== undefined) throw usage(printable(`${file}: the secret ${name} ${fault}`), "see docs/handbook/git.md");
       fileOf.set(name, file);
     }
     if (skipped.length > 0) warn(shell, [`${file}: empty or not encrypted, and so left out: ${skipped.join(", ")}`]);

@@ -59,7 +59,7 @@ describe("the settings of a cloud", () => {
   });
 
   it("of the page about clouds are what it says", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../docs/guides/cluster/clouds.md"), "utf8");
+    const page = readFileSync(join(import.meta.dirname, "../../../../docs/handbook/cloud.md"), "utf8");
     const [, shown = ""] = /```toml\n([\s\S]*?)```/.exec(page) ?? [];
     expect(read(shown).machines).toMatchObject({ provider: "hetzner", zones: ["fsn1", "nbg1"], healAfterMs: 600_000 });
   });

@@ -35,8 +35,8 @@ describe("the daemon's configuration", () => {
     });
   });
 
-  it("is what docs/start/install.md shows", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../docs/start/install.md"), "utf8");
+  it("is what docs/guides/cluster/hosts.md shows", () => {
+    const page = readFileSync(join(import.meta.dirname, "../../../../docs/guides/cluster/hosts.md"), "utf8");
     expect(parseNodeFile(/^```json\n([^]*?)^```/m.exec(page)?.[1] ?? "")).toMatchObject({ ok: { node: { name: "n1" } } });
   });
 

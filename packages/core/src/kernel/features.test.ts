@@ -41,7 +41,7 @@ describe("the table of features", () => {
     });
     const head = "| level | first version | need this level | also need an agent of that version |\n|---|---|---|---|\n";
     const table = head + rows.join("");
-    const path = join(repository, "docs/guides/cluster/upgrades.md");
+    const path = join(repository, "docs/reference/feature-levels.md");
     const tableInGuide = /^\| level \| first version.*\n(?:\|.*\n)+/m;
     if (process.env["AETHER_WRITE_DOCS"] === "1") {
       const rewritten = readFileSync(path, "utf8").replace(tableInGuide, () => table);

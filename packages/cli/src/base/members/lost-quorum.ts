@@ -83,7 +83,7 @@ export function adviseOnQuorum(
   const deleted = names.filter((member) => !existing.includes(member));
   if (existing.length === 0) {
     const when =
-      "if these are the credentials of its account, with its recovery file (without one: docs/runbooks/all-disks-lost.md)";
+      "if these are the credentials of its account, with its recovery file (without one: docs/runbooks/bootstrap-from-backup.md)";
     const next = { when, command: "aether cluster rebuild FILE" };
     return { deleted, isLost: true, summary: `${vendor} has no machine of any member`, next };
   }

@@ -9,7 +9,7 @@ export const attachCommands: readonly CommandSpec[] = [
     about:
       "It needs root's login on one member, or the cluster secret, and no quorum. This\n" +
       "computer gets the secret, an admin's certificate under a new name, and the list\n" +
-      "of machines. The audit records that name. See docs/runbooks/laptop-lost.md.",
+      "of machines. The audit records that name. See docs/handbook/laptop-lost.md.",
     examples: [
       { line: "aether cluster attach --login root@192.0.2.11", about: "over ssh" },
       { line: "aether cluster attach --secret-file secret --endpoint 192.0.2.11:7400", about: "" },

@@ -1,4 +1,4 @@
-/** docs/runbooks/laptop-lost.md, on the file that `aether cluster init` writes. The tests build on each other. */
+/** docs/handbook/laptop-lost.md, on the file that `aether cluster init` writes. The tests build on each other. */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";

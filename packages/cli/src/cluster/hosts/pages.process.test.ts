@@ -12,7 +12,7 @@ import { PageShell } from "../../testing/page-shell.ts";
 const obstacle = labObstacle();
 const read = (path: string): string => readFileSync(join(import.meta.dirname, "../../../../..", path), "utf8");
 const names = ["alpha", "beta", "gamma", "delta", "epsilon"];
-const readme = (/## On your own machines\n.*?```sh\n(.*?)\n```/s.exec(read("README.md"))?.[1] ?? "").split("\n");
+const guide = (/```sh\n(aether cluster init .*?)\n```/s.exec(read("docs/guides/cluster/hosts.md"))?.[1] ?? "").split("\n");
 
 describe.skipIf(obstacle !== null)(
   `typed in on real logins${obstacle === null ? "" : ` (skipped: ${obstacle})`}`,
@@ -53,9 +53,9 @@ describe.skipIf(obstacle !== null)(
       await shell.dispose();
     });
 
-    it("the README forms a cluster and moves a node", async () => {
+    it("the guide forms a cluster and moves a node", async () => {
       const printed: string[] = [];
-      for (const line of readme.slice(0, -1)) printed.push(...(await type(`{ ${line}\n} 2>&1`)));
+      for (const line of guide.slice(0, -1)) printed.push(...(await type(`{ ${line}\n} 2>&1`)));
       expect(printed.join("\n")).not.toContain("could not be installed");
       expect(printed.join("\n")).not.toMatch(/not encrypted|not in the private network|gets nothing from/);
       expect((await type("aether cluster host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
@@ -75,8 +75,8 @@ describe.skipIf(obstacle !== null)(
       ]);
     });
 
-    it("docs/runbooks/machine-lost.md replaces a dead machine and loses nothing", async () => {
-      const page = read("docs/runbooks/machine-lost.md");
+    it("docs/handbook/machine-lost.md replaces a dead machine and loses nothing", async () => {
+      const page = read("docs/handbook/machine-lost.md");
       const bindings = new Bindings(page);
       for (const { text, exitCode, prints } of readPage(page)) {
         const printed = await type(text, exitCode);
@@ -91,10 +91,10 @@ describe.skipIf(obstacle !== null)(
       expect(await lab.on("delta", "ls /var/lib/aether/data")).toContain("identity.json");
     });
 
-    it("the disk of the last machine is recovered as docs/runbooks/machine-lost.md says", async () => {
+    it("the disk of the last machine is recovered as docs/runbooks/recover-from-disk.md says", async () => {
       await type("aether setting set motto newest && aether cluster stop");
       await lab.on("alpha", ": >/home/admin/.bashrc");
-      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/runbooks/machine-lost.md")) ?? [];
+      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/runbooks/recover-from-disk.md")) ?? [];
       try {
         for (const line of lines.split("\n")) await type(line.replace(" --lost n2", ""));
         await type("git --git-dir rescued.git grep newest HEAD");
@@ -103,9 +103,9 @@ describe.skipIf(obstacle !== null)(
       }
     });
 
-    it("the README's last line leaves the machines as they were, also one that the records have as spare", async () => {
+    it("the guide's last line leaves the machines as they were, also one that the records have as spare", async () => {
       await type("echo [] >${AETHER_HOME:-~/.aether}/clusters/production/installations.json");
-      await type(readme.at(-1) ?? "");
+      await type(guide.at(-1) ?? "");
       expect(await systems()).toEqual(before);
     });
   },

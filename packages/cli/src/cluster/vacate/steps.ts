@@ -63,7 +63,7 @@ export async function confirmRemainingVolumes(r: Vacating, api: Api, name: strin
 }
 
 export function viewWithLeader(connection: Connection, { home }: Shell): Promise<ClusterView> {
-  const hint = "a node can only be replaced while a quorum holds: aether cluster start; else see docs/runbooks/machine-lost.md";
+  const hint = "a node can only be replaced while a quorum holds: aether cluster start; else see docs/handbook/quorum-lost.md";
   return waitFor({ what: "a quorum holds", withinMs: electionMs, everyMs: 250, hint }, async () => {
     const view = await viewCluster(connection, home);
     return view.quorum.holds ? { ready: view } : { waiting: `${view.quorum.answering} of ${view.quorum.voters} voters answer` };

@@ -16,7 +16,7 @@ export const importComposeCommand: CommandSpec = {
   about:
     "It names what it assumes and what it cannot carry over, and needs no cluster.\n" +
     "To read the settings of the images, it asks their registries, and builds those that have `build`.\n" +
-    "To import and deploy in one step: aether deploy compose.yaml.\nSee docs/guides/delivery/compose.md.",
+    "To import and deploy in one step: aether deploy compose.yaml.\nSee docs/handbook/compose.md.",
   examples: [
     { line: "aether import compose", about: "this folder's, with its override file" },
     { line: "aether import compose compose.yaml --dry-run", about: "only show it" },

@@ -110,7 +110,7 @@ secrets: { PASS: { file: pass } }`,
   });
 
   it("stays out of a command that is written as the guide says", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../../docs/guides/delivery/compose.md"), "utf8");
+    const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/compose.md"), "utf8");
     const { text, templates } = importing(/## Passwords.*?```yaml\n(.*?)```/s.exec(page)?.[1] ?? "", "DB_PASS=hush");
     expect(text).not.toContain("hush");
     expect(templates["cache"]).toMatchObject({

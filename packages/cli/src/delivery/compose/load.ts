@@ -146,5 +146,5 @@ export const findingLines = (findings: readonly Finding[]): readonly string[] =>
 const refusal = (findings: readonly Finding[]): Failure =>
   usage(
     [`${counted(findings.length, "fault")} in the Compose project:`, ...findingLines(findings)].join("\n"),
-    "docs/guides/delivery/compose.md says what is carried over; nothing was changed",
+    "docs/guides/delivery/compose-keys.md says what is carried over; nothing was changed",
   );

@@ -1,4 +1,4 @@
-/** Brings a Compose project's passwords and secret files into the cluster: docs/guides/delivery/compose.md#when-a-password-changes. */
+/** Brings a Compose project's passwords and secret files into the cluster: docs/handbook/compose.md#when-a-password-changes. */
 import { levelFor } from "@aether/core/internal/kernel/features";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { OfferOutcome } from "@aether/core/internal/workloads/secret/routes";

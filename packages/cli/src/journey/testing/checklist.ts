@@ -1,4 +1,4 @@
-/** Goes through docs/guides/cluster/production.md, with the page's own commands. */
+/** Goes through docs/handbook/production.md, with the page's own commands. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -16,7 +16,7 @@ export const recoveryFileOf = ({ folder }: Operator): string => join(folder, "pr
 
 /** Resolves with what the last command, the drill, prints. Only the passphrase stays in the operator's environment. */
 export async function followChecklist(operator: Operator, { backup, repository, env }: OffSite): Promise<string> {
-  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/guides/cluster/production.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/production.md"), "utf8");
   const lines = page.match(/^aether .*/gm) ?? [];
   expect(lines).toHaveLength(5);
   const policy = `repository = "${repository}"\npassword = "\${secrets:backup/password}"\nschedule = "30 2 29 2 *"`;

@@ -1,4 +1,4 @@
-/** The steps of docs/runbooks/all-disks-lost.md, with an application that adds the path of each POST to a file and serves that file. */
+/** The steps of docs/runbooks/bootstrap-from-backup.md, with an application that adds the path of each POST to a file and serves that file. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";

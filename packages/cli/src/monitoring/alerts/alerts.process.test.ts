@@ -1,4 +1,4 @@
-/** docs/guides/monitoring/alerts.md on a real cluster: three members, one agent, a web server and a program. */
+/** docs/handbook/alerts.md on a real cluster: three members, one agent, a web server and a program. */
 import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -8,7 +8,7 @@ export const whyCommand: CommandSpec = {
     "Each line has its time and its entry in the log. What only happened at the same\n" +
     "time is listed apart. If a name means several things, put its kind before it:\n" +
     "app/, service/, workload/, instance/, node/, machine/, volume/, route/, alert/\n" +
-    "or git/. See docs/guides/monitoring/why.md.",
+    "or git/. See docs/handbook/why.md.",
   examples: [
     { line: "aether why shop", about: "an application" },
     { line: "aether why shop/web", about: "a service; shop/web.0 is an instance" },

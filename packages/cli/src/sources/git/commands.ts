@@ -60,7 +60,7 @@ export const gitCommands: readonly CommandSpec[] = [
   {
     path: ["git", "add"],
     summary: "Apply each new commit of a branch or tag",
-    about: `The leader fetches with its git, and applies the files as\n\`aether apply\` does. See docs/guides/sources/git.md.\n${credentials}`,
+    about: `The leader fetches with its git, and applies the files as\n\`aether apply\` does. See docs/handbook/git.md.\n${credentials}`,
     examples: [
       { line: "aether git add https://git.example.org/ops/fleet.git --path live --prune", about: "" },
       { line: "aether git add git@example.org:ops/fleet --ssh-key @key --known-hosts hosts", about: "" },

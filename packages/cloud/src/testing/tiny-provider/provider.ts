@@ -1,5 +1,5 @@
 /**
- * The tiny cloud as a place for machines: the smallest provider that keeps every rule. docs/guides/providers/writing-a-provider.md reads
+ * The tiny cloud as a place for machines: the smallest provider that keeps every rule. docs/internals/writing-a-provider.md reads
  * it aloud.
  */
 import { map } from "effect/Effect";

@@ -1,6 +1,6 @@
 /**
  * What an agent measures of its host. A value that cannot be read, or makes no sense, is "unknown". The sources are in
- * docs/guides/maintenance/sensors.md.
+ * docs/guides/cluster/nodes.md#sensors.
  */
 import * as Schema from "effect/Schema";
 

@@ -33,7 +33,7 @@ export const renderKeys = (): string =>
     ),
     renderKeyTable(
       "[[jobs]]",
-      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#migrations-and-scheduled-jobs). ` +
+      `At most ${jobsMax} [jobs](../guides/delivery/application-jobs.md). ` +
         `A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,

@@ -52,9 +52,9 @@ it("a new cluster on hosts gets a note for each item, after its other notes, and
   const { notes, ...verdict } = verdictOf(bench);
   expect(notes).toEqual([
     expect.stringContaining("no signers"),
-    "the cluster's backups are pushed to no remote; see: docs/guides/cluster/production.md#backups-of-the-cluster",
-    "no drill has tested the cluster's backups; see: docs/guides/cluster/production.md#the-drill",
-    "no receiver gets the alerts; see: docs/guides/cluster/production.md#alerts",
+    "the cluster's backups are pushed to no remote; see: docs/handbook/production.md#backups-of-the-cluster",
+    "no drill has tested the cluster's backups; see: docs/handbook/production.md#the-drill",
+    "no receiver gets the alerts; see: docs/handbook/production.md#alerts",
   ]);
   expect(evaluateHealth(bench.world, 1)).toEqual({ ...verdict, status: "healthy", notes: notes?.slice(0, 1) });
 });

@@ -22,11 +22,11 @@ const namesMax = 3;
 
 /** In the order of the page. Each finds what the cluster lacks, or null. */
 const items: readonly (readonly [find: (world: World) => string | null, section: string])[] = [
-  [findLocalBackups, "docs/guides/cluster/production.md#backups-of-the-cluster"],
-  [findVolumesWithoutBackup, "docs/guides/cluster/production.md#backups-of-volumes"],
-  [findMissingDrill, "docs/guides/cluster/production.md#the-drill"],
-  [findUnfencedNodes, "docs/guides/cluster/production.md#fencing"],
-  [findMissingReceivers, "docs/guides/cluster/production.md#alerts"],
+  [findLocalBackups, "docs/handbook/production.md#backups-of-the-cluster"],
+  [findVolumesWithoutBackup, "docs/handbook/production.md#backups-of-volumes"],
+  [findMissingDrill, "docs/handbook/production.md#the-drill"],
+  [findUnfencedNodes, "docs/handbook/production.md#fencing"],
+  [findMissingReceivers, "docs/handbook/production.md#alerts"],
   [findSpotMembers, "docs/guides/cluster/cloud-machines.md#spot-machines"],
 ];
 

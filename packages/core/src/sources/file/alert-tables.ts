@@ -22,7 +22,7 @@ const band: Value<number> = { schema: RuleSettings.fields.band.schema, rule: "a 
 
 export const alertRules = defineTable({
   noun: "alert-rule",
-  doc: "Your own [alert rules](../guides/monitoring/alerts.md), and what differs of a built-in one, as by `aether alert rule set`.",
+  doc: "Your own [alert rules](../handbook/alerts.md), and what differs of a built-in one, as by `aether alert rule set`.",
   name: lowerName,
   max: 200,
   value: formsOf(RuleSettings, {
@@ -55,7 +55,7 @@ const patterns: Value<readonly string[]> = {
 
 export const receivers = defineTable({
   noun: "receiver",
-  doc: "Who is [told of alerts](../guides/monitoring/alerts.md), as by `aether alert receiver set`. Each type takes only its own keys.",
+  doc: "Who is [told of alerts](../handbook/alerts.md), as by `aether alert receiver set`. Each type takes only its own keys.",
   name: lowerName,
   max: 32,
   value: formsOf(

@@ -87,7 +87,7 @@ export async function readSecrets(
         const fits = value.length > 0 && value.length <= secretBytesMax;
         const fault = findSecretFault(path, secrets) ?? (fits ? undefined : "is empty, or larger than 64 KiB");
         if (isSopsCiphertext(value)) throw new InputFault(`the secret ${name} is encrypted twice`, "sops edit FILE shows it");
-        if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/guides/sources/git.md");
+        if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/handbook/git.md");
         secrets.set(path, await ports.seal(path, value));
       }
     } catch (error) {

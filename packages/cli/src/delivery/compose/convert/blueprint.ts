@@ -1,4 +1,4 @@
-/** A Compose project as the text of a blueprint: docs/guides/delivery/compose.md. */
+/** A Compose project as the text of a blueprint: docs/handbook/compose.md. */
 import { laid } from "@aether/core/internal/delivery/blueprint/stages";
 import { stringify } from "smol-toml";
 import { toName } from "../../../workloads/import/workload-file.ts";

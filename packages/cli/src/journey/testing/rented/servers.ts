@@ -47,10 +47,11 @@ export const rentedObstacle = (): string | null => notesObstacle("nmap") ?? labO
 
 /** The manual's own rules for ufw. Those for a cluster without the private network get these servers' addresses. */
 export function readFirewallScript(hasPrivateNetwork: boolean): string {
-  const guide = readFileSync(join(import.meta.dirname, "../../../../../../docs/guides/cluster/own-machines.md"), "utf8");
+  const page = hasPrivateNetwork ? "docs/handbook/servers.md" : "docs/guides/cluster/hosts.md";
+  const guide = readFileSync(join(import.meta.dirname, "../../../../../..", page), "utf8");
   const block = hasPrivateNetwork ? /^```sh\n(ufw default[^`]*)```$/m : /^```sh\nnodes=.*\n([^`]*)```$/m;
   const [, rules] = block.exec(guide) ?? [];
-  if (rules === undefined) throw new Error("docs/guides/cluster/own-machines.md has no rules for ufw");
+  if (rules === undefined) throw new Error(`${page} has no rules for ufw`);
   return `set -e\nnodes="${servers.map(({ address }) => address).join(" ")}"\n${rules}`;
 }
 
