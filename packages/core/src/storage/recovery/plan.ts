@@ -89,8 +89,11 @@ export const findOpenRestore = ({ jobs }: CatalogShown): JobShown | undefined =>
 const unplacedMs = 30_000;
 
 /** Such a job would wait for ever, so whoever follows it cancels it. */
-export const isUnplaceable = ({ unplaced }: Pick<JobShown, "unplaced">, followedMs: number): boolean =>
-  followedMs > unplacedMs && unplaced === true;
+export function isUnplaceable({ unplaced, waiting }: Pick<JobShown, "unplaced" | "waiting">, followedMs: number): boolean {
+  // Members up to 0.7.0 give only the text.
+  const isUnplaced = unplaced === true || waiting?.startsWith("no node can take it") === true;
+  return isUnplaced && followedMs > unplacedMs;
+}
 
 export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
