@@ -118,7 +118,7 @@ export const SilenceSet = defineEvent({
   fields: {
     until: Timestamp,
     because: Note,
-    /** That of the pattern's subject. Only with the feature `reusedNames`. */
+    /** That of the pattern's subject, or `noApplication`. Only with the feature `reusedNames`. */
     application: Schema.optionalKey(text(128)),
   },
 });

@@ -112,6 +112,18 @@ describe("the silences of a service and its volume", () => {
     expect(await listSilencesAfter(replaceBy("wiki"))).toEqual(["*:a1"]);
   });
 
+  it("end when a workload without an application gets the id", async () => {
+    expect(await listSilencesAfter((site) => removeBlog(site).then(() => site.run("db")))).toEqual(["*:a1"]);
+  });
+
+  it("can be set for a workload without an application, and stay with it", async () => {
+    const left = await listSilencesAfter(async (site) => {
+      await site.run("solo");
+      site.must("SilenceAlerts", "*:solo", { forMs: 86_400_000, because: "" });
+    });
+    expect(left).toContain("*:solo");
+  });
+
   it("stay when their application is made again or renamed", async () => {
     expect(await listSilencesAfter(replaceBy("blog"))).toEqual(patterns);
     expect(await listSilencesAfter((site) => site.order("RenameApplication", "blog", { to: "news" }))).toEqual(patterns);
