@@ -1,10 +1,12 @@
 /** What the command and its servers tell people to type exists, and can be typed as it is printed. */
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
 import { Failure } from "./base/terminal/failure.ts";
 import { findSpelled, parseCommandLine } from "./base/terminal/parse.ts";
+import { releaseFixtures } from "./testing/release-fixtures.ts";
+import { unpackManual } from "./testing/released-manuals/manual.ts";
 
 const packages = join(import.meta.dirname, "../..");
 const files = ["cli", "cloud", "core", "node", "store"]
@@ -87,6 +89,24 @@ function findOldSpelling(words: readonly string[]): string | null {
   return own.find((word) => oldFlags.includes(word.split("=", 1)[0] ?? "")) ?? null;
 }
 
+function listFaultsInBlocks(page: string): readonly string[] {
+  const blocks = readFileSync(page, "utf8").matchAll(/^```(?:sh|console)\n([^]*?)^```/gm);
+  const lines = [...blocks].flatMap(([, block = ""]) => [...block.matchAll(mention)].map(([, , line = ""]) => line));
+  return lines.flatMap((line) => {
+    const fault = faultOf(wordsOf(line));
+    return fault === null ? [] : [`${relative(packages, page)}: aether ${line.trim()}: ${fault}`];
+  });
+}
+
+describe.each(releaseFixtures)("what the manual of $version tells people to type", (release) => {
+  const pages = globSync(join(unpackManual(release), "docs/**/*.md"));
+
+  it("is still taken", () => {
+    expect(pages).not.toEqual([]);
+    expect(pages.flatMap(listFaultsInBlocks)).toEqual([]);
+  });
+});
+
 describe("what people are told to type", () => {
   const mentions = texts.flatMap(({ file, text }) =>
     [...text.matchAll(mention)].map(([, quote, line = ""]) => ({ file, line, words: wordsOf(line), isNamed: quote === "`" })),
@@ -111,15 +131,7 @@ describe("what people are told to type", () => {
   });
 
   it("is right in the blocks of the docs, too", () => {
-    const wrong = docs.flatMap((file) => {
-      const blocks = readFileSync(file, "utf8").matchAll(/^```(?:sh|console)\n([^]*?)^```/gm);
-      const lines = [...blocks].flatMap(([, block = ""]) => [...block.matchAll(mention)].map(([, , line = ""]) => line));
-      return lines.flatMap((line) => {
-        const fault = faultOf(wordsOf(line));
-        return fault === null ? [] : [`${relative(packages, file)}: aether ${line.trim()}: ${fault}`];
-      });
-    });
-    expect(wrong).toEqual([]);
+    expect(docs.flatMap(listFaultsInBlocks)).toEqual([]);
   });
 
   it("has no old spelling, in a hint or on a page", () => {
