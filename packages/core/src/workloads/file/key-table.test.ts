@@ -64,8 +64,8 @@ it("fields that no single key gives keep the places in which a dry run of 0.6.0 
   expect(Object.keys(daemon).slice(-3)).toEqual(["limitsRollouts", "onSecretChange", "template"]);
 });
 
-it("the tenants' guide lists the keys as they are declared (rewrite it with AETHER_WRITE_DOCS=1)", () => {
-  const path = new URL("../../../../../docs/guides/workloads/pools-and-tenants.md", import.meta.url);
+it("the reference for tenants lists the keys as they are declared (rewrite it with AETHER_WRITE_DOCS=1)", () => {
+  const path = new URL("../../../../../docs/reference/tenant-keys.md", import.meta.url);
   const page = readFileSync(path, "utf8");
   const before = page.slice(0, page.indexOf("| workload, service, job |"));
   const wanted = before + renderTenantRows() + page.slice(page.indexOf("| blueprint |"));

@@ -17,7 +17,7 @@ export const renderKeys = (): string =>
     ),
   ].join("\n");
 
-/** The rows of "Which keys a tenant's people may set" in docs/guides/workloads/pools-and-tenants.md, without those of a blueprint. */
+/** The rows of "Which keys a tenant's people may set" in docs/reference/tenant-keys.md, without those of a blueprint. */
 export function renderTenantRows(): string {
   const sectionRows = Object.entries(sections).map(([name, { keys }]) => renderTenantRow(name, keys));
   return renderTenantRow("workload, service, job", topKeys) + sectionRows.join("");

@@ -11,7 +11,7 @@ import { sectionsByName, topKeys } from "@aether/core/internal/workloads/file/sc
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { Site } from "./testing/site.ts";
 
-const manual = readFileSync(new URL("../../../../../docs/guides/workloads/pools-and-tenants.md", import.meta.url), "utf8");
+const manual = readFileSync(new URL("../../../../../docs/reference/tenant-keys.md", import.meta.url), "utf8");
 const classified = [...manual.slice(manual.indexOf("| table |")).matchAll(/^\| ([a-z_, ]+) \|(.*)\|(.*)\|(.*)\|$/gm)].flatMap(
   ([, tables = "", ...cells]) =>
     tables
@@ -100,7 +100,7 @@ describe("the keys of files", () => {
     ...networkKeys,
   ];
 
-  it("are all classified in docs/guides/workloads/pools-and-tenants.md: could a tenant take or disturb something of others with a new one?", () => {
+  it("are all classified in docs/reference/tenant-keys.md: could a tenant take or disturb something of others with a new one?", () => {
     const { applicationKeys, serviceKeys, jobKeys, routeKeys, deploymentKeys, stepKeys } = blueprint;
     const tables = {
       workload: topKeys,
