@@ -41,7 +41,7 @@ export function explainKeptNode(world: World, node: string, backedUp: BackedUpAg
 export const isSameHost = ({ key }: AgentRow, backedUp: BackedUpAgent | undefined): boolean =>
   isRecord(backedUp?.wanted) && backedUp.wanted["key"] === key;
 
-/** A node of the backup gets its pool, class and labels back, unless a noun objects. Then this gives the reason, and the agent's goal without them. */
+/** A backed-up node gets its pool, class and labels back, unless a noun objects. Then this gives the reason, and the agent's goal without them. */
 export function findKeptProfile(
   registry: Registry,
   world: World,
