@@ -5,7 +5,7 @@ import { writeAtomicallySync } from "@aether/system/internal/durable-file";
 import type { Fault } from "./fault.ts";
 import type { Coverage } from "./generator.ts";
 import type { Site } from "./site.ts";
-import { formatStep, type Step } from "./steps.ts";
+import { formatStep, parseStep, type Step } from "./steps.ts";
 
 export interface Finding {
   readonly symptom: string;
@@ -58,9 +58,10 @@ export class Progress implements Coverage {
     return finding;
   }
 
-  /** After a fix, the pairs that failed count as unvisited again. */
+  /** After a fix, the pairs and moves that failed count as unvisited again. */
   forgetFindings(): void {
     for (const finding of this.findings) rmSync(this.folderOf(finding), { recursive: true, force: true });
+    for (const { steps } of this.findings) this.moves.delete(parseStep(steps.at(-1)!).name);
     for (const pair of this.findings.splice(0).flatMap(({ pairs }) => pairs)) this.pairs.delete(pair);
   }
 

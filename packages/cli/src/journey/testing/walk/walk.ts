@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Episode } from "./episode.ts";
 import type { Fault } from "./fault.ts";
-import { countStep, Generator } from "./generator.ts";
+import { countStep, Generator, type Coverage } from "./generator.ts";
 import type { Progress } from "./progress.ts";
 import type { Site } from "./site.ts";
 import { allSteps, findClosingStep, formatStep, isPossible, opening, pairOf, type Step } from "./steps.ts";
@@ -19,6 +19,8 @@ export interface Plan {
 
 export class Walk {
   readonly #progress: Progress;
+  /** With the steps that still run, so that no two clusters take the same one. */
+  readonly #begun: Coverage;
   readonly #openSite: () => Site | Promise<Site>;
   readonly #print: (line: string) => void;
   readonly #sites = new Set<Site>();
@@ -26,13 +28,14 @@ export class Walk {
 
   constructor(progress: Progress, openSite: () => Site | Promise<Site>, print: (line: string) => void) {
     this.#progress = progress;
+    this.#begun = { pairs: new Set(progress.pairs), moves: new Map(progress.moves) };
     this.#openSite = openSite;
     this.#print = print;
   }
 
   /** One episode: the opening, generated steps, and the closing. */
   explore({ seed, length, steps = allSteps, shouldEnd = () => false }: Plan): Promise<readonly Fault[]> {
-    const generator = new Generator(seed * 1_000 + this.#progress.episodes, this.#progress, steps);
+    const generator = new Generator(seed * 1_000 + this.#progress.episodes, this.#begun, steps);
     return this.#runEpisode(function* (episode) {
       yield* opening;
       for (let count = 0; count < length && !shouldEnd(); count++) {
@@ -78,6 +81,7 @@ export class Walk {
     const last = episode.steps.at(-1);
     const steps = [...episode.steps, step];
     const startedAt = performance.now();
+    countStep(this.#begun, last, step);
     const faults = await episode.take(step);
     // A command that Ctrl-C has ended is no finding.
     if (this.#isClosed) return [];
