@@ -44,6 +44,10 @@ it("has the size to which the cluster was scaled", () => {
   expect(store(renderClusterFile({ ...store(ownHosts), size: 3 })).size).toBe(3);
 });
 
+it("is a valid file also for a cluster that was scaled to an even size", () => {
+  expect(store(renderClusterFile({ ...store(template("local")), size: 4 })).size).toBe(3);
+});
+
 it("takes no stored host that a file could not have", () => {
   expect(hostEntriesIn({ hosts: { "a.address": "a:7400", "a.login": "-oProxyCommand=true" } })).toEqual([]);
 });

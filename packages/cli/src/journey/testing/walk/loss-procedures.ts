@@ -27,6 +27,8 @@ export async function changeAddress(scene: Scene): Promise<void> {
 export async function rebuildCluster(scene: Scene): Promise<void> {
   const { site, nodes, model, aether } = scene;
   await nodes.bringBack();
+  // A shutdown leaves the size as it was.
+  await aether(`cluster scale --members ${scene.modelBefore.members}`);
   await setRemote(scene);
   const file = `walk-${model.period}.recovery`;
   site.terminal.setEnvironment("AETHER_RECOVERY_PASSPHRASE", "five words that nobody guesses");

@@ -204,11 +204,12 @@ export function restoreAfterLoss(model: Model): void {
   forgetReplaced(model);
 }
 
-/** The new cluster has no history. */
+/** The new cluster has no history, and an odd size. */
 export function rebuildCluster(model: Model): void {
   restoreAfterLoss(model);
   model.clusterBackups = [];
   model.lostHosts = 0;
+  if (model.members % 2 === 0) model.members -= 1;
   for (const application of model.applications) {
     application.previousRelease = null;
     application.followsGit = false;
