@@ -170,6 +170,7 @@ const findings: Readonly<Record<SubjectKind, (subject: Subject, inquiry: Inquiry
     const parts = scopedNamesIn(inquiry.world, id).filter(({ tenant }) => sees(inquiry.caller, tenant));
     // The longest chain begins where the visitor is, and leads through the other failing parts.
     const explanations = parts
+      .filter((part) => !isIdleReleaseJob(part.id, inquiry))
       .flatMap((part) => inquiry.explainWork(part.id) ?? [])
       .toSorted((a, b) => b.links.length - a.links.length);
     const things = parts.map(({ kind, id: part }) => `${kind === "job" ? "workload" : "app-service"}/${part}`);
@@ -225,6 +226,12 @@ const findings: Readonly<Record<SubjectKind, (subject: Subject, inquiry: Inquiry
     return { explanations: [...own, explainCommit(id, inquiry) ?? []].flat(), things: [`git-source/${id}`] };
   },
 };
+
+/** Such a job is stopped until its next release, as after a restore. That is no fault, and a start would run a migration out of turn. */
+function isIdleReleaseJob(id: string, { world }: Inquiry): boolean {
+  const row = world.get(workloads, id)?.row;
+  return row?.spec.before !== undefined && row.wanted === "stopped";
+}
 
 /** `web.0` of a service is that instance of each release that runs. */
 const findInstances = (name: string, slot: string, inquiry: Inquiry) =>

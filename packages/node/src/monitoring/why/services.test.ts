@@ -34,6 +34,14 @@ describe("a service", () => {
     await expect(site.ask("shpo")).rejects.toThrow("not_found");
   });
 
+  it("is well while its migration waits for the next release", async () => {
+    const site = await serving();
+    await site.deploy(`${serviceText(1)}[[jobs]]\nname = "migrate"\ncommand = ["task"]\ncpu = 0.1\nbefore = ["web"]\n`);
+    await site.pass(120_000);
+    expect(await site.chain("shop/migrate")).toContain("shop/migrate is stopped");
+    expect(await site.ask("shop")).toMatchObject({ cause: "none", undo: null });
+  });
+
   it("whose name a node has too must be named by its kind", async () => {
     const site = await serving(serviceText(1, "", "0", "edge"));
     await expect(site.ask("edge")).rejects.toThrow("edge is ambiguous: it can mean service/shop/edge, node/edge");
