@@ -4,6 +4,7 @@ import { volumeOf } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
 import { stores } from "./model.ts";
 import type { Scene } from "./move.ts";
+import { pollMs } from "./nodes.ts";
 import { removeKeptCopies } from "./procedures.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -65,7 +66,13 @@ export async function fillStageElsewhere(scene: Scene): Promise<void> {
 async function fillStage(scene: Scene, flags: string): Promise<void> {
   const { site, nodes, before, model, aether } = scene;
   await aether(`volume restore ${stageVolume(scene)} --from-volume ${volumeOf(before, "postgres")} --yes${flags}`);
-  const { fields, text } = await new Visitor(site, nodes).visit(model.applications[2].owner, "web", model.period);
+  const { fields, text } = await eventually(45_000, pollMs, async () => {
+    const visit = await new Visitor(site, nodes).visit(model.applications[2].owner, "web", model.period);
+    // PostgreSQL opens its port before it has replayed its log, and the cluster checks only the port.
+    if (/the database system is (starting up|not yet accepting)/.test(visit.text))
+      throw new Fault("a restored database does not open", visit.text);
+    return visit;
+  });
   if (fields.get("postgres")?.some((row) => row.startsWith(`${before.owner}.`)) !== true)
     throw new Fault("a stage does not serve the rows of its source", text);
 }

@@ -61,6 +61,12 @@ describe("the walk's model", () => {
     );
   });
 
+  it("a restore of the cluster takes a secret back, unless its application was removed", () => {
+    const changed = ["create:same", "back-up-cluster:now", "change-secret:key"];
+    expect(shopAfter(...changed, "restore-cluster:newest").settings.key).toBe(0);
+    expect(shopAfter(...changed, "remove:keep", "restore-cluster:newest").settings.key).toBe(3);
+  });
+
   it("allows a row that got no answer, and never another application's", () => {
     const differences = compareRows("shop", { whole: [1], partial: [] }, [], ["shop.9.1", "blog.1.1"]);
     expect(differences).toEqual({ foreign: ["blog.1.1"], lost: [], surplus: [] });

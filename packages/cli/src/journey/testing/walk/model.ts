@@ -236,8 +236,9 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
     application.previousRelease = null;
     application.followsGit = false;
     if (settings !== undefined) {
+      // The secrets of a removed application's volumes keep their values.
+      application.settings = application.presence === "removed" ? { ...settings, key: application.settings.key } : settings;
       application.presence = "deployed";
-      application.settings = settings;
       application.stopped = stoppedAfter(backup, application)!;
     } else if (application.presence === "deployed") remove(application);
   }
