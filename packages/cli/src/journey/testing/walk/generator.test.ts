@@ -54,6 +54,7 @@ describe("the walk's generator", () => {
   it("leaves out only pairs whose first act takes away what the second needs", () => {
     const names = Object.keys(acts);
     const missing = names.flatMap((first) => names.map((second) => `${first} ${second}`)).filter((pair) => !possible.has(pair));
+    expect(missing).not.toContain("git bring-back");
     // A removed application takes few commands, a deployed one cannot be created, and most acts bring an absent node back.
     expect(missing.filter((pair) => !/^remove | create$| bring-back$/.test(pair))).toEqual([
       "create roll-back",

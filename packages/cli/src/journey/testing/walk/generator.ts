@@ -95,7 +95,7 @@ export class Generator {
   }
 }
 
-const pick = (steps: readonly Step[], random: () => number): Step | undefined => steps[Math.floor(random() * steps.length)];
+const pick = <Item>(items: readonly Item[], random: () => number): Item | undefined => items[Math.floor(random() * items.length)];
 
 /** The pairs that the acts' conditions allow, found by random walks on the model. The test of this file names those that remain. */
 export const listPossiblePairs = (): ReadonlySet<string> => new Set(listRarities().keys());
@@ -118,7 +118,9 @@ function measureRarities(): ReadonlyMap<string, number> {
         countIn(firstActs, last.act);
         for (const pair of new Set(possible.map((step) => pairOf(last, step)!))) countIn(pairs, pair);
       }
-      last = pick(possible, random)!;
+      // The act is drawn first. Otherwise each new move of one act would hide the rare pairs of the others.
+      const movesByAct = Map.groupBy(possible, ({ act }) => act);
+      last = pick(pick([...movesByAct.values()], random)!, random)!;
       model = applyStep(last, model);
     }
   }
