@@ -9,6 +9,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderOverview, renderParts, type NodeDisks } from "./disk-text.ts";
 import { sameNode } from "../../base/members/node-name.ts";
+import { sideBySide } from "../../base/provider/concurrency.ts";
 
 const nodesAtOnce = 8;
 const timeoutMsDefault = 360_000;
@@ -19,15 +20,12 @@ export const run: Run = (call, shell) =>
 async function showDisks(api: Api, call: Invocation, shell: Shell): Promise<number> {
   const given = call.args["node"];
   const known = (await readNodes(api, parseNodeFilter(call, "all"), true)).nodes;
-  const waiting = given === undefined ? known.filter(keepsFiles).map(({ name }) => name) : [sameNode(given, known)];
-  const count = waiting.length;
+  const names = given === undefined ? known.filter(keepsFiles).map(({ name }) => name) : [sameNode(given, known)];
   const nodes: NodeDisks[] = [];
   const progress = follow(shell);
-  const measureWaiting = async (): Promise<void> => {
-    for (let name = waiting.shift(); name !== undefined; name = waiting.shift())
-      nodes.push(await measureNode(api, call, name, () => progress.say(`measuring: ${nodes.length} of ${count} nodes are done`)));
-  };
-  await Promise.all(Array.from({ length: nodesAtOnce }, measureWaiting)).finally(() => progress.end());
+  const onWait = (): void => progress.say(`measuring: ${nodes.length} of ${names.length} nodes are done`);
+  const measure = async (name: string) => nodes.push(await measureNode(api, call, name, onWait));
+  await sideBySide(names, measure, nodesAtOnce).finally(() => progress.end());
   nodes.sort((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }));
   if (call.output === "json") shell.out(`${JSON.stringify({ nodes })}\n`);
   else shell.out((given === undefined ? renderOverview : renderParts)(nodes, shell.columns));

@@ -276,10 +276,10 @@ export class Haproxy implements ProxyProgram {
     const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));
     if (unused.length === 0) return;
     const freed = unused.map(([, pool]) => pool);
-    // The rows of routes would pile up. They go first, so that `spent` holds only what remains.
-    const rows = await this.#api.answerRows();
-    await this.#api.forgetAnswers(rows.filter((row) => row.tag !== "" && freed.includes(poolOfRow(row))));
-    const { worker, totalOf } = await this.#counters();
+    // The rows of routes would pile up. They are deleted, so `spent` must hold only what remains.
+    const isDeleted = (row: AnswerRow): boolean => row.tag !== "" && freed.includes(poolOfRow(row));
+    const { worker, totalOf, rows } = await this.#counters(isDeleted);
+    await this.#api.forgetAnswers(rows.filter(isDeleted));
     await this.#api.forgetFailures(freed);
     for (const [key, pool] of unused) {
       spent.set(pool, {
@@ -292,14 +292,14 @@ export class Haproxy implements ProxyProgram {
   }
 
   /** Traffic by pool. Totals are the current worker's; old workers add only their open and queued requests. */
-  async #counters(): Promise<{
+  async #counters(isUncounted = (_row: AnswerRow) => false): Promise<{
     readonly worker: number;
     readonly totalOf: (pool: number) => Traffic;
     readonly rows: readonly AnswerRow[];
   }> {
     const worker = await this.#api.workerPid();
     const [all, rows] = await Promise.all([this.#allStats(), this.#api.answerRows()]);
-    const answers = sumByKey(rows);
+    const answers = sumByKey(rows.filter((row) => !isUncounted(row)));
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
     const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
