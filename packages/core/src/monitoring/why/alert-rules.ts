@@ -163,7 +163,9 @@ function findCauseOfFinding(finding: FindingShown, inquiry: Inquiry): Explanatio
   const isOfOtherNode = origin.startsWith("node/") && origin !== `node/${subject}`;
   const absence = isOfOtherNode ? explainNode(origin.slice("node/".length), inquiry, absenceRules) : undefined;
   if (absence !== undefined) return absence;
-  const things = [...(thing === null ? [] : [`${thing.noun}/${thing.id}`]), ...limitsOf(finding)];
+  // A rule makes no request fail. Its change remains among the coincidences.
+  const limits = isOfService ? [] : limitsOf(finding);
+  const things = [...(thing === null ? [] : [`${thing.noun}/${thing.id}`]), ...limits];
   const at = onset ?? now;
   const lastedUntil = Math.max(at, now - resolvedWithinMs);
   return findCause(things, { at, workedUntil: at - noticedWithinMs, lastedUntil }, [], inquiry);

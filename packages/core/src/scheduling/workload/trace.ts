@@ -10,7 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { openMoveOf, volumeMigrations } from "../../migration/volume/state.ts";
 import { isHolding, isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import { isReady, type Workload } from "../../workloads/placement/instances.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { isActive, placements } from "../../workloads/placement/state.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
@@ -87,7 +87,7 @@ const isDataMoving = (world: World, workload: Workload): boolean =>
       openMoveOf(world, id) !== undefined,
   );
 
-/** The instances start only when the data is in place. Work that has failed excuses nothing. */
+/** The instances start only when the data is in place. Work that has failed excuses nothing, and no work excuses a crash. */
 function hasDataJustMoved(world: World, workload: Workload, now: number): boolean {
   const ends = volumesOfWorkload(world, workload.id).flatMap(({ id }) => [
     ...world
@@ -95,8 +95,13 @@ function hasDataJustMoved(world: World, workload: Workload, now: number): boolea
       .map(({ row }) => (row.state === "succeeded" && replacesData(row.task) ? row.endedAt : null)),
     ...world.by(volumeMigrations, "is", `moved/${id}`).map(({ row }) => row.commit?.at ?? null),
   ]);
-  return ends.some((at) => at !== null && now - at <= restartMsMax);
+  return ends.some((at) => at !== null && now - at <= restartMsMax && !hasCrashedSince(world, workload, at));
 }
+
+const hasCrashedSince = (world: World, { id }: Workload, at: number): boolean =>
+  world
+    .by(placements, "workload", id)
+    .some(({ row }) => row.since > at && (row.ended === "failed" || (isActive(row) && (row.report?.state.restarts ?? 0) > 0)));
 
 function isRestarting(world: World, { at, row }: Workload, now: number): boolean {
   const { service } = row.spec;

@@ -51,13 +51,25 @@ it.each([
   expect(isPlanned(site)).toBe(false);
 });
 
-it.each([
+const endedMoves = [
   [
     "a restore",
     [sample("VolumeJobRequested"), VolumeJobEnded.of(sample("VolumeJobRequested").id, { state: "succeeded", outcome: {} })],
   ],
   ["a migration", [sample("VolumeMigrationBegun"), sample("VolumeMigrationCommitted")]],
-])("a slow start after %s, for ten minutes", async (_, events) => {
+] as const;
+
+it.each(endedMoves)("%s excuses no crash", async (_, events) => {
+  const site = await withDatabaseDown();
+  await site.runner.stop();
+  site.apply(events);
+  await expectOnlyWarnings(site);
+  site.reportOf = () => ({ phase: "restarting", restarts: 1 });
+  await site.visit(4, failing);
+  expect(site.findings).toEqual(expect.arrayContaining(["route-failing:web critical", "service-down:db critical"]));
+});
+
+it.each(endedMoves)("a slow start after %s, for ten minutes", async (_, events) => {
   const site = await withDatabaseDown();
   await site.runner.stop();
   site.apply(events);

@@ -130,7 +130,7 @@ describe("after a rollback", () => {
     expect(await site.chain("shop")).toContain("because most likely release 2 of shop/web");
     expect(await site.ask("shop")).toMatchObject({ undo: null, next: expect.stringContaining("release 3 was deployed since") });
     await site.pass(300_000);
-    expect(await site.chain("shop")).not.toContain("release 2");
+    expect(await site.chain("shop")).not.toMatch(/release 2|the alert rule/);
   });
 
   it("the note of a healthy service does not suspect the rollback", async () => {
