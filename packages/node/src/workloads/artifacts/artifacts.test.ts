@@ -121,7 +121,7 @@ it("a deposed leader completes no upload", async () => {
   );
 });
 
-it("old builds go by size and by age, but none that is listed, runs, is a rollback or is in the newest backup", async () => {
+it("old builds go by size and by age, but none that is listed, runs, is a rollback, is in the newest backup or awaits the remote", async () => {
   const { dir, folder, add, git } = setUp();
   const row = { bytes: 10, touched: 1, tags: [{ name: "a", version: "1", file: "a", temporary: true, uploaded: 1, by: "" }] };
   const world = new MemoryWorld(registry.nouns);
@@ -146,15 +146,18 @@ it("old builds go by size and by age, but none that is listed, runs, is a rollba
   }
   const web = { application: "shop", tenant: null, restored: null, settings: {} };
   put(services.name, "web", { ...web, stable: releases.get("running"), previous: releases.get("rollback") });
-  put("backup", "home", { last: { commit: git("rev-parse HEAD") }, open: null });
+  const backups = { last: { commit: git("rev-parse HEAD") }, open: null };
+  put("backup", "home", backups);
+  let remote: object | null = { url: "/remote" };
   const parts = {
     store: { world },
     gateway: { barrier: async () => 1 },
-    backups: () => ({ dir: join(dir, ".git") }),
+    backups: () => ({ dir: join(dir, ".git"), remote }),
     clock: () => Date.now() + 10 * 86_400_000,
   } as unknown as ArtifactParts;
   const heldAnywhere = async () => new Set(await folder.held());
-  const service = { parts, folder, signal, backedUp: new Map<string, number>(), heldAnywhere };
+  const remoteCopy = vi.fn<NonNullable<ArtifactService["remoteCopy"]>>();
+  const service = { parts, folder, signal, backedUp: new Map<string, number>(), heldAnywhere, remoteCopy };
   const heldWith = async (builds: object): Promise<string> => {
     put("cluster", "home", { featureLevel: 8, firstLevel: 8, configuration: { builds } });
     for (const asOf of [0, collectMs]) await collectGarbage(service, asOf);
@@ -163,8 +166,17 @@ it("old builds go by size and by age, but none that is listed, runs, is a rollba
       .toSorted()
       .join();
   };
-  expect(await heldWith({})).toBe("current,first,newest,rollback,running,second");
+  const all = "current,first,newest,rollback,running,second";
+  expect(await heldWith({ max_size: "0B" }), "nothing was pushed").toBe(all);
+  put("backup", "home", { ...backups, pushed: { remote: "/remote" }, artifactsFault: "503" });
+  expect(await heldWith({ max_size: "0B" }), "copies fail").toBe(all);
+  put("backup", "home", { ...backups, pushed: { remote: "/remote" } });
+  remoteCopy.mockReturnValue({ state: "copying" });
+  expect(await heldWith({ max_size: "0B" }), "the leader still copies").toBe(all);
+  remoteCopy.mockReset();
+  expect(await heldWith({})).toBe(all);
   expect(await heldWith({ max_size: "25B" })).toBe("current,newest,rollback,running,second");
+  remote = null;
   expect(await heldWith({ age: "9d" })).toBe("current,newest,rollback,running");
   expect(await heldWith({ max_size: "0B" })).toBe("current,newest,rollback,running");
   await heldWith({});

@@ -75,7 +75,7 @@ const upkeep = (service: ArtifactService): NodeController => ({
 });
 
 type Collector = Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp" | "backedUpTo" | "namedByBackups"> &
-  Partial<Pick<ArtifactService, "heldAnywhere">>;
+  Partial<Pick<ArtifactService, "heldAnywhere" | "remoteCopy">>;
 
 /** Deletes nothing unless it knows all that rows and backups name. */
 export async function collectGarbage(service: Collector, asOf = performance.now()): Promise<void> {
@@ -111,7 +111,18 @@ async function listKeptForBackups(service: Collector): Promise<readonly BackedUp
   // After a limit is raised, the members would otherwise search for ever for the builds that they have all deleted.
   const held = old.length === 0 ? undefined : await service.heldAnywhere?.();
   const present = old.filter(({ digest }) => held?.has(digest) !== false);
-  return [...current, ...selectKeptBuilds(present, retention, parts.clock())];
+  const allowed = new Set(selectKeptBuilds(present, retention, parts.clock()));
+  return [...current, ...present.filter((build) => allowed.has(build) || mayLackAtRemote(service, build.digest))];
+}
+
+/** The remote's backups name such a build, and the members may have its only copies. Only the leader knows of each single build. */
+function mayLackAtRemote({ parts, remoteCopy }: Collector, digest: string): boolean {
+  const { remote } = parts.backups();
+  if (remote === null) return false;
+  const copy = remoteCopy?.(digest);
+  if (copy !== undefined) return copy.state !== "held";
+  const { pushed, artifactsFault } = backupsOf(parts.store.world);
+  return pushed?.remote !== remote.url || artifactsFault !== undefined;
 }
 
 /** On the leader: copies the artifacts to the backups' git remote, once a backup has been pushed there. */
