@@ -7,6 +7,9 @@ import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type
 import type { DomainEvent } from "../../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
+import type { World } from "../../kernel/world.ts";
+import { mayHideVisitors } from "../ingress/balancer.ts";
+import type { Traffic } from "../routing/traffic-shape.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -21,7 +24,7 @@ export const verdictRules = [
     const deployment = world.get(deployments, id);
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
-    const evaluation = evaluateCandidate(stable, candidate, evaluationLimits(deployment.row, at));
+    const evaluation = evaluateStage(world, deployment, { stable, candidate }, at);
     const next = consequence(deployment, stage, evaluation, at);
     const isChanged = next !== undefined || evaluation.verdict !== stage.judged?.verdict;
     return { events: [...(isChanged ? [DeploymentJudged.of(id, evaluation)] : []), ...(next === undefined ? [] : [next])] };
@@ -32,6 +35,13 @@ const withoutUnanswered = ({ entrance, sides }: TrafficReading): TrafficReading 
   entrance,
   sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
 });
+
+export const evaluateStage = (
+  world: World,
+  { row }: Deployment,
+  { stable, candidate }: { readonly stable: Traffic; readonly candidate: Traffic },
+  now: number,
+): Judgement => evaluateCandidate(stable, candidate, { ...evaluationLimits(row, now), areVisitorsHidden: mayHideVisitors(world) });
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {

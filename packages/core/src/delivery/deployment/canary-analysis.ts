@@ -32,6 +32,8 @@ export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "
    */
   readonly split?: number | null;
   readonly elapsedMs?: number;
+  /** A load balancer makes all its visitors one client, so no client is left out. */
+  readonly areVisitorsHidden?: boolean;
 }
 
 /** Fewer requests are too small a sample for a side's rates. */
@@ -64,37 +66,47 @@ const gravity: Readonly<Record<Judgement["verdict"], number>> = {
 
 /**
  * Both tallies must cover the same time and the same proxies. A verdict against the candidate must also hold without the errors that both
- * releases share, and without the requests of any one client but the main one. Otherwise the mildest of those verdicts counts.
- * The counts stay whole.
+ * releases share, and without the requests of any one client. Otherwise the mildest of those verdicts counts. The counts stay whole.
  */
 export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
   const judgement = compareSides(stableTraffic, candidateTraffic, limits);
   if (gravity[judgement.verdict] === 0) return judgement;
-  const { requests, errors, sharedErrors = 0 } = candidateTraffic;
+  const remainders = [
+    compareWithoutShared(stableTraffic, candidateTraffic, limits),
+    ...(limits.areVisitorsHidden === true ? [] : compareWithoutEachClient(stableTraffic, candidateTraffic, limits)),
+  ];
+  const mildest = remainders.reduce((mild, next) => (gravity[next.verdict] < gravity[mild.verdict] ? next : mild), judgement);
+  return { ...judgement, verdict: mildest.verdict, why: mildest.why };
+}
+
+type Conclusion = Pick<Judgement, "verdict" | "why">;
+
+function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion {
+  const { requests, errors, sharedErrors = 0 } = candidate;
   const shared = Math.min(sharedErrors, errors, requests);
   // The stable side has the shared errors too, and they must not raise what is tolerated of the candidate's own.
-  const sharedOfStable = Math.min(stableTraffic.errors, Math.round((stableTraffic.requests * shared) / Math.max(1, requests)));
-  const mainClient = findMainClient(addTraffic(candidateTraffic, stableTraffic));
-  const remainders = [
-    {
-      without: `${shared} errors that both releases share`,
-      stable: withoutErrors(stableTraffic, sharedOfStable),
-      candidate: withoutErrors(candidateTraffic, shared),
-    },
-    ...withoutEachClient(candidateTraffic, stableTraffic, mainClient).map((candidate) => ({
-      without: "one client's requests",
-      stable: stableTraffic,
-      candidate,
-    })),
-  ];
-  let { verdict, why } = judgement;
-  for (const { without, stable, candidate } of remainders) {
-    const milder = compareSides(stable, candidate, limits);
-    if (gravity[milder.verdict] >= gravity[verdict]) continue;
-    verdict = milder.verdict;
-    why = `${milder.why}, not counting ${without}`;
-  }
-  return { ...judgement, verdict, why };
+  const sharedOfStable = Math.min(stable.errors, Math.round((stable.requests * shared) / Math.max(1, requests)));
+  const { verdict, why } = compareSides(withoutErrors(stable, sharedOfStable), withoutErrors(candidate, shared), limits);
+  return { verdict, why: `${why}, not counting ${shared} errors that both releases share` };
+}
+
+/**
+ * Beside the main client, the others may be too few for a verdict of their own. If the candidate is broken for them too, the main client
+ * counts. If not, it may still be a balancer: the candidate then neither fails nor passes, and a person decides.
+ */
+function compareWithoutEachClient(stable: Traffic, candidate: Traffic, limits: Limits): readonly Conclusion[] {
+  const mainClient = findMainClient(addTraffic(candidate, stable));
+  return withoutEachClient(candidate, stable).flatMap((others): Conclusion | [] => {
+    const isMain = others.leftOut === mainClient;
+    if (isMain && others.errors > 0 && others.errors >= brokenErrorRate * others.requests) return [];
+    const { verdict, why } = compareSides(stable, others, limits);
+    if (isMain && gravity[verdict] === 0)
+      return {
+        verdict: "little-traffic",
+        why: `it is worse only for the busiest client, and ${others.requests} requests of others do not confirm that`,
+      };
+    return { verdict, why: `${why}, not counting one client's requests` };
+  });
 }
 
 const withoutErrors = (traffic: Traffic, count: number): Traffic => ({

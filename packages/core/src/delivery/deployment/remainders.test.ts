@@ -34,10 +34,21 @@ it("shared errors do not hide the candidate's own", () => {
 const sent = (requests: number, errors = 0): ClientTraffic => ({ requests, errors, latency: noTraffic.latency, hung: 0 });
 const verdictInHold = (candidate: Traffic) => evaluateCandidate(noTraffic, candidate, { ...limits, split: 10_000 }).verdict;
 
-it("the visitors behind a balancer count, although others come directly", () => {
-  expect(verdictInHold(trafficOf(sent(1_000, 1_000), sent(5)))).toBe("broken");
-  expect(verdictInHold(trafficOf(sent(1_000, 100), sent(600)))).toBe("worse");
-  expect(evaluateCandidate(trafficOf(sent(900), sent(400)), trafficOf(sent(100, 100)), limits).verdict).toBe("broken");
+it.each([
+  ["nearly all requests", noTraffic, trafficOf(sent(1_000, 1_000), sent(5)), "broken"],
+  ["most good answers", noTraffic, trafficOf(sent(1_000, 100), sent(600)), "worse"],
+  ["all requests of the candidate", trafficOf(sent(900), sent(400)), trafficOf(sent(100, 100)), "broken"],
+])("a client with %s neither fails nor passes a release, unless it is a known balancer", (_, stable, candidate, verdict) => {
+  expect(evaluateCandidate(stable, candidate, limits)).toMatchObject({
+    verdict: "little-traffic",
+    why: expect.stringContaining("only for the busiest client"),
+  });
+  expect(evaluateCandidate(stable, candidate, { ...limits, areVisitorsHidden: true }).verdict).toBe(verdict);
+});
+
+it("a few failed requests of others confirm what the busiest client gets, but their usual errors do not", () => {
+  expect(verdictInHold(trafficOf(sent(1_000, 1_000), sent(6, 2)))).toBe("broken");
+  expect(verdictInHold(trafficOf(sent(9_000, 9_000), sent(600, 3)))).toBe("little-traffic");
 });
 
 it("one visitor's burst ends no hold, and behind a balancer neither if both releases fail it", () => {

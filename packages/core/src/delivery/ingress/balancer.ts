@@ -6,10 +6,10 @@ import { defineCommand, defineEvent } from "../../kernel/define.ts";
 import { diagnostic, listOf, text } from "../../kernel/fields.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { BalancerName, type EntranceSettings } from "./settings.ts";
-import { entrancesMax } from "./state.ts";
+import { BalancerName, distrustsItsBalancer, type EntranceSettings } from "./settings.ts";
+import { entrances, entrancesMax } from "./state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { createdResourcesIn } from "../../config/created-resources.ts";
+import { createdResourcesIn, hidesVisitorAddresses } from "../../config/created-resources.ts";
 
 export interface BalancerRow {
   /** The vendor's ids of machines, ascending. */
@@ -25,6 +25,11 @@ export function listBalancersOf(world: World, { loadBalancers = [] }: EntranceSe
   const created = createdResourcesIn(theCluster(world)?.row.configuration)?.load_balancer;
   return [...new Set(created === undefined ? loadBalancers : [...loadBalancers, created])];
 }
+
+/** Whether many visitors may come from one address, which is that of a load balancer. */
+export const mayHideVisitors = (world: World): boolean =>
+  hidesVisitorAddresses(theCluster(world)?.row.configuration) ||
+  [...world.all(entrances)].some(({ row }) => distrustsItsBalancer(row.settings));
 
 const first = { v: 1, level: 4 } as const;
 const member = { roles: ["member"], id: BalancerName } as const;

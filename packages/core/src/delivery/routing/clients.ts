@@ -11,8 +11,8 @@ const otherRequestsMin = 5;
 const mainShare = 0.75;
 
 /**
- * The group that stands for the visitors at large, as a balancer does that hides their addresses. It has got most of the good answers, or
- * has sent nearly all requests.
+ * The group that has got most of the good answers, or has sent nearly all requests. It may be a balancer that nobody has declared, or
+ * somebody who floods the service.
  */
 export function findMainClient({ clients = [] }: Traffic): number | undefined {
   const served = clients.map(({ requests, errors }) => requests - errors);
@@ -29,16 +29,17 @@ function findAboveShare(counts: readonly number[], share: number): number | unde
 
 /**
  * The traffic without one group of clients, for each group that can be left out. It is empty if the entrances do not tell clients apart.
- * `beside` is more traffic of the same service, in which the other clients may be. The group `kept` is never left out.
+ * `beside` is more traffic of the same service, in which the other clients may be.
  */
-export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic, kept?: number): readonly Traffic[] {
+export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic): readonly (Traffic & { readonly leftOut: number })[] {
   const all = addTraffic(traffic, beside).clients ?? [];
   const allRequests = all.reduce((sum, { requests }) => sum + requests, 0);
   return (traffic.clients ?? []).flatMap((client, group) => {
     const otherRequests = allRequests - (all[group]?.requests ?? 0);
-    if (group === kept || client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
+    if (client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
     return {
       ...noTraffic,
+      leftOut: group,
       requests: Math.max(0, traffic.requests - client.requests),
       errors: Math.max(0, traffic.errors - client.errors),
       latency: traffic.latency.map((count, bucket) => Math.max(0, count - (client.latency[bucket] ?? 0))),
@@ -48,15 +49,21 @@ export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic,
 }
 
 /**
- * Whether at least this share (0 to 1) of the requests fail, and no single client accounts for that. A service's only client counts, unless
- * he repeats one path below a route. `traffic` holds counts, not rates.
+ * Whether at least this share (0 to 1) of the requests fail for visitors at large. `traffic` holds counts, not rates. In this order:
+ *
+ * 1. One client who repeats one path below a route never counts.
+ * 2. Behind a balancer that hides addresses, every other error counts.
+ * 3. So does a failure of most requests, at the front page and elsewhere: that client may be a balancer that nobody has declared.
+ * 4. Otherwise the share must be reached without any one client.
  */
-export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[]): boolean {
+export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[], areVisitorsHidden = false): boolean {
   const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= share * requests;
+  if (!fails(traffic)) return false;
   const { failedPaths = [] } = traffic;
-  const isFrontPage = (path: string): boolean => path === "/" || routePaths.includes(path.replace(/\/$/, ""));
-  if (failsForOneClient(traffic) && failedPaths.length === 1 && !failedPaths.some(isFrontPage)) return false;
-  return fails(traffic) && withoutEachClient(traffic).every(fails);
+  const failsAtFrontPage = failedPaths.some((path) => path === "/" || routePaths.includes(path.replace(/\/$/, "")));
+  if (failsForOneClient(traffic) && failedPaths.length === 1 && !failsAtFrontPage) return false;
+  const failsEverywhere = failsAtFrontPage && failedPaths.length > 1 && traffic.errors > traffic.requests / 2;
+  return areVisitorsHidden || failsEverywhere || withoutEachClient(traffic).every(fails);
 }
 
 export const failsForOneClient = ({ clients = [], errors }: Traffic): boolean =>

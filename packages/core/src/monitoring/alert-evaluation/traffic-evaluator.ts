@@ -17,6 +17,7 @@ import { breachText } from "../alert-rule/wording.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import type { Breach } from "./streaks.ts";
 import { trafficOfRoute } from "../../delivery/routing/counters.ts";
+import { mayHideVisitors } from "../../delivery/ingress/balancer.ts";
 
 /** By service, what the entrances have counted since they were last read. */
 export type TrafficRound = ReadonlyMap<string, Traffic>;
@@ -46,15 +47,17 @@ export class TrafficEvaluator extends RuleEvaluator {
   /** By service, and then by route. */
   readonly #routeWindows = new Map<string, Windows>();
   #firstRoundAt: number | undefined;
+  #areVisitorsHidden = false;
 
   take(round: TrafficRound, now: number, clusterNow: number): void {
     const firing = new Set(this.firingSubjects());
     for (const service of new Set([...this.#windows.keys(), ...this.#routeWindows.keys(), ...firing]))
       if (this.isGone(service)) this.#forget(service);
     this.#firstRoundAt ??= now;
+    this.#areVisitorsHidden = mayHideVisitors(this.world);
     const hasWatchedLong = now - this.#firstRoundAt > windowMsMax;
     for (const [service, reading] of round) {
-      const traffic = withHangsAsErrors(reading);
+      const traffic = withHangsAsErrors(reading, this.#areVisitorsHidden);
       const isIdle = traffic.requests === 0 && !this.#windows.has(service) && !this.streaks.has(service);
       if (isIdle && !firing.has(service)) continue;
       const row = this.world.get(routings, service)?.row;
@@ -81,7 +84,7 @@ export class TrafficEvaluator extends RuleEvaluator {
       const traffic = trafficOfRoute(newest.traffic, route);
       const sum = this.#advance(windows, route, { ...newest, traffic });
       // The service has other visitors, so this route's only one does not speak for them.
-      if (sum.requests < requestsMin || failsForOneClient(sum)) return [];
+      if (sum.requests < requestsMin || (failsForOneClient(sum) && !this.#areVisitorsHidden)) return [];
       const breach = this.#breach(service, row, sum, clusterNow, route);
       if (breach === null) return [];
       return traffic.requests > 0 ? breach : "unknown";
@@ -127,11 +130,11 @@ export class TrafficEvaluator extends RuleEvaluator {
   #breach(service: string, { routing }: RoutingRow, traffic: Traffic, clusterNow: number, route?: string): Breach | null {
     const { measure, warning = null, critical = null, band = 0 } = this.rule;
     const paths = routing.routes.filter(isHttp).map(({ path }) => path);
-    const value = measure === "errors" ? (100 * traffic.errors) / traffic.requests : provenLatencyMs(traffic);
+    const value = measure === "errors" ? (100 * traffic.errors) / traffic.requests : provenLatencyMs(traffic, this.#areVisitorsHidden);
     const reaches = (limit: number | null, level: number): boolean => {
       if (limit === null) return false;
       const lowered = this.loggedLevel(service) >= level ? limit - (band < limit ? band : limit / 2) : limit;
-      return measure === "errors" ? failsForVisitors(traffic, lowered / 100, paths) : value >= lowered;
+      return measure === "errors" ? failsForVisitors(traffic, lowered / 100, paths, this.#areVisitorsHidden) : value >= lowered;
     };
     const isCritical = reaches(critical, 2);
     if (!isCritical && !reaches(warning, 1)) return null;
@@ -153,14 +156,16 @@ export class TrafficEvaluator extends RuleEvaluator {
 }
 
 /** A visitor who gives up is no error. But a service that answers nothing, while several visitors give up, fails them all. */
-function withHangsAsErrors(traffic: Traffic): Traffic {
+function withHangsAsErrors(traffic: Traffic, areVisitorsHidden: boolean): Traffic {
   const { requests, unanswered = 0, clients = [] } = traffic;
-  if (requests > 0 || clients.filter(({ hung }) => hung > 0).length < 2) return traffic;
+  const visitors = areVisitorsHidden ? unanswered : clients.filter(({ hung }) => hung > 0).length;
+  if (requests > 0 || visitors < 2) return traffic;
   return { ...noTraffic, requests: unanswered, errors: unanswered };
 }
 
 /** The entrances count in buckets, so this is the lower bound of the percentile's bucket, with the slowest client left out. */
-function provenLatencyMs(traffic: Traffic): number {
-  const upperMs = Math.min(...[traffic, ...withoutEachClient(traffic)].map((each) => latencyQuantileMs(each, latencyShare) ?? 0));
+function provenLatencyMs(traffic: Traffic, areVisitorsHidden: boolean): number {
+  const remainders = areVisitorsHidden ? [] : withoutEachClient(traffic);
+  const upperMs = Math.min(...[traffic, ...remainders].map((each) => latencyQuantileMs(each, latencyShare) ?? 0));
   return latencyBoundsMs.findLast((bound) => bound < upperMs) ?? 0;
 }

@@ -1,8 +1,7 @@
 /** The live figures of a deployment, which are in no row. */
 import { deploymentRoutes } from "@aether/core/internal/delivery/application/routes";
 import { noDeployment, visibleDeployment } from "@aether/core/internal/delivery/application/steering-rules";
-import { evaluationLimits } from "@aether/core/internal/delivery/application/canary-verdict-rules";
-import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
+import { evaluateStage } from "@aether/core/internal/delivery/application/canary-verdict-rules";
 import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
@@ -19,10 +18,10 @@ export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     if (deployment.row.stage?.baseline == null) return { judgement: null };
     const meter = new StageMeter(world, deployment);
     const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
-    const { stable, candidate } = meter.advance(readings);
+    const traffic = meter.advance(readings);
     return {
       judgement: isEvidence(world, deployment, readings)
-        ? evaluateCandidate(stable, candidate, evaluationLimits(deployment.row, d.clock()))
+        ? evaluateStage(world, deployment, traffic, d.clock())
         : null,
     };
   }),

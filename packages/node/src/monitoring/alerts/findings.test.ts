@@ -17,6 +17,8 @@ import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { rosterRoutes } from "@aether/core/internal/maintenance/nodes/routes";
 import { entranceRoutes } from "@aether/core/internal/delivery/ingress/routes";
 import { client, failing, serving, WatchedSite, withDatabase } from "./testing/watched-site.ts";
+import { EntranceOpened } from "@aether/core/internal/delivery/ingress/events";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 
 describe("requests", () => {
   it("that fail make the site failing in every view, from their onset until they succeed", async () => {
@@ -77,6 +79,22 @@ describe("requests", () => {
     await site.visit(rounds, ...traffic);
     await site.visit(6);
     expect(site.world.count(alerts)).toBe(0);
+  });
+
+  it("that fail only behind a known load balancer count, unless they are all for one broken URL", async () => {
+    const site = await serving();
+    site.apply([EntranceOpened.of("edge", { settings: { ...defaultSettings, loadBalancers: ["front"] } })]);
+    site.reportEntrance("serving");
+    await site.visit(4, client(0, 500, { errors: 500, path: "/order/abc" }), client(1, 10));
+    expect(site.findings).toEqual([]);
+    await site.visit(4, client(0, 500, { errors: 500 }), client(1, 10));
+    expect(site.findings).toEqual(["route-failing:web critical"]);
+  });
+
+  it("that fail on all pages count also from one address, which may be an unknown load balancer", async () => {
+    const site = await serving();
+    await site.visit(4, ...["/", "/cart"].map((path) => client(0, 50, { errors: 50, path })), client(1, 10));
+    expect(site.findings).toEqual(["route-failing:web critical"]);
   });
 
   it("are watched by an operator's own rules, for the services that those name", async () => {

@@ -1,5 +1,5 @@
 /** Whose errors count against a release, with the counters of both real proxies. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
 import { failsForVisitors } from "@aether/core/internal/delivery/routing/clients";
@@ -57,7 +57,28 @@ class Hold extends Stage {
     evaluateCandidate(noTraffic, await this.traffic(), { minRequests: 0, maxErrorRate: 100, maxLatencyMs: null });
 }
 
-describe.each(proxyKinds.filter((kind) => kind !== "haproxy" || noHaproxy === null))("%s", (proxy) => {
+const proxies = proxyKinds.filter((kind) => kind !== "haproxy" || noHaproxy === null);
+
+describe.each(proxies)("%s behind a proxy in a private network", (proxy) => {
+  const peer = "127.0.0.1";
+  const carol = "2001:db8:0:5::1";
+
+  it.each([
+    ["tells its visitors apart", {}, [alice, carol, peer]],
+    ["takes it for one client once it trusts nobody", { trustedProxies: [] }, [peer, peer, peer]],
+  ])("%s", async (_, trust, counted) => {
+    const hold = new Hold();
+    hold.rig = new Rig({ address: peer, httpPort: await freePort(), httpsPort: await freePort(), proxy, ...trust });
+    onTestFinished(() => hold.clear().finally(() => hold.rig.end()));
+    await hold.begin();
+    for (const header of [`${bob}, ${alice}`, carol, "unknown"]) await hold.visit(header, "/", 1);
+    const { clients = [] } = await hold.traffic();
+    const groups = clients.flatMap(({ requests }, group) => Array.from({ length: requests }, () => group));
+    expect(groups).toEqual(counted.map(clientGroupOf).toSorted((a, b) => a - b));
+  });
+});
+
+describe.each(proxies)("%s", (proxy) => {
   const hold = new Hold();
   beforeAll(async () => {
     const ports = { httpPort: await freePort(), httpsPort: await freePort() };
