@@ -59,25 +59,36 @@ describe.skipIf(!canRun)("in a cloud, first remedies lead to a served visitor", 
     visit,
     interrupt: switchOff,
     destroy: async (node) => stage.vendor.vanish(machineOf(node)),
+    shell: async (_node, line) => execFileSync("sh", ["-c", line], { encoding: "utf8" }),
   }));
 });
 
-/** Returns the lines of `[backup]` that name it. */
+/** Returns the lines of `[backup]` that name taken.git, which has somebody's commit. Beside it is the empty backup.git. */
 async function serveRemote(): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "aether-remote-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", join(folder, "backup.git")]);
+  const git = (line: string) =>
+    execFileSync("git", `-c user.name=Ada -c user.email=ada@example.com ${line}`.split(" "), { cwd: folder, stdio: "pipe" });
+  git("init --bare --initial-branch=main backup.git");
+  git("init --initial-branch=main work");
+  git("-C work commit --allow-empty --message foreign");
+  git("clone --bare work taken.git");
   const remote = await serveGit(folder, { user: "git", token: gitToken, tls: true });
   onTestFinished(() => remote.close());
   writeFileSync(join(folder, "ca.pem"), remote.ca);
-  return `remote = "${remote.url}backup.git"\nremote_token = "\${secrets:backup/token}"\nremote_ca = "${folder}/ca.pem"`;
+  return `remote = "${remote.url}taken.git"\nremote_token = "\${secrets:backup/token}"\nremote_ca = "${folder}/ca.pem"`;
 }
 
-it.skipIf(!canRun)("in a cloud, first remedies lead home from the loss of all disks", { timeout: 600_000 }, async () => {
+it.skipIf(!canRun)("in a cloud, first remedies lead home from a refused push and lost disks", { timeout: 600_000 }, async () => {
   const backupLines = await serveRemote();
   onTestFinished(() => stage.dispose(), 120_000);
   await openSite(backupLines);
   const { operator, vendor } = stage;
+  await operator.succeed("alert", "rule", "set", "backup-not-pushed", "--for", "1s");
+  await operator.succeed("backup", "create");
+  writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("taken.git", "backup.git"));
+  expect(await followFirstRemedies({ operator, visit })).toBe("aether cluster apply FILE");
+
   operator.env["AETHER_RECOVERY_PASSPHRASE"] = "five words that nobody guesses";
   await operator.succeed("backup", "recovery-file", recoveryFileOf(operator));
   for (const machine of vendor.living()) vendor.vanish(machine);

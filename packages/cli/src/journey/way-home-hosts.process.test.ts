@@ -57,6 +57,7 @@ describe.skipIf(labObstacle() !== null)("on own hosts, first remedies lead to a 
     visit: curl,
     interrupt: async (node) => void (await lab.on(await hostOf(node), "systemctl stop aetherd; rm -rf /var/lib/aether/data")),
     destroy: async (node) => lab.powerOff(await hostOf(node)),
+    shell: async (node, line) => lab.on(await hostOf(node), line),
   });
   itLeadsHome(siteOf);
 

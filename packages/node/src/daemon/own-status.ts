@@ -50,9 +50,10 @@ export function ownStatus(d: Aetherd): PeerStatus {
   return { ...composed, faults: ownFaults(d, services), refusedLogins: services.secrets.loginTurns.refusedLogins };
 }
 
-function ownFaults(d: Aetherd, { member, agents }: Services) {
+function ownFaults(d: Aetherd, { member, agents, backups }: Services) {
   const facts = { clockOffMs: d.clock.offMs, certificate: d.tls, unreached: unreachedBy(d, member.store), agents };
-  return faultsOfMember({ node: d.configuration.node.name, ...facts }, d.clock.now());
+  const backupDamage = backups.current.damageCheck?.damage;
+  return faultsOfMember({ node: d.configuration.node.name, backupDamage, ...facts }, d.clock.now());
 }
 
 const aheadOf = (ms: number): number => (ms > aheadLeastMs ? ms : 0);

@@ -89,7 +89,7 @@ const polling = ["membership", "clocks", "checkpoints"];
 
 /** The order of starting decides the order of timers, so pinned seeds replay only with this one. Other controllers start after these. */
 const pinnedOrder =
-  `membership feature-level checkpoints clocks instances backup-write backup-push refusals own-disruption agent-contact
+  `membership feature-level checkpoints clocks instances backup-write backup-push backup-check refusals own-disruption agent-contact
   workloads endpoints volume-jobs services verdicts alerts alerts-leadership receivers fences power`.split(/\s+/);
 
 const rankOf = ({ name }: { readonly name: string }): number =>

@@ -5,6 +5,7 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { expect, it } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import type { Operator } from "../../testing/operator.ts";
+import type { ClusterView } from "../../base/members/members.ts";
 
 export interface VisitedCluster {
   readonly operator: Operator;
@@ -17,6 +18,8 @@ export interface Site extends VisitedCluster {
   interrupt(node: string): Promise<void>;
   /** Destroys the node's machine with its disk. */
   destroy(node: string): Promise<void>;
+  /** Runs a line of shell on the node's machine. */
+  shell(node: string, line: string): Promise<string>;
 }
 
 const pollMs = 2_000;
@@ -28,6 +31,8 @@ export function itLeadsHome(siteOf: () => Site): void {
   const nodeWithData = async () => (await siteOf().operator.json<VolumeShown>("volume", "show", "notes/web.0.data")).node;
   const printed = async (...words: string[]) => (await siteOf().operator.run(...words)).stdout;
   const nodeBeside = (node: string): string => (node === "n3" ? "n2" : "n3");
+
+  it.each(["follower", "leader"])("from damaged backups on a %s, with their history", (role) => repairBackups(siteOf(), role));
 
   it("from a member that is down", async () => {
     await siteOf().interrupt(nodeBeside(await nodeWithData()));
@@ -48,6 +53,27 @@ export function itLeadsHome(siteOf: () => Site): void {
     for (const lost of [node, nodeBeside(node)]) await siteOf().destroy(lost);
     expect(await followFirstRemedies(siteOf())).toMatch(/^aether cluster recover/);
   });
+}
+
+async function repairBackups(site: Site, role: string): Promise<void> {
+  const { operator } = site;
+  const { members } = await operator.json<ClusterView>("cluster", "status");
+  const { name, address } = members.find((member) => member.role === role) ?? expect.unreachable(role);
+  const there = ["--endpoint", String(address)];
+  const { commit } = await operator.json<{ commit: string }>("backup", "create", ...there);
+  const { path } = (await operator.json<{ repository: { path: string } }>("backup", "list", ...there)).repository;
+  await site.shell(name, `truncate --size=-1 ${path}/objects/pack/*.pack`);
+  // Without a reader, the member would notice it within a day.
+  await operator.run("backup", "verify", ...there);
+  const health = async () => (await operator.run("health")).stdout;
+  await expect.poll(health, patiently).toContain(`member ${name} in ${path} are damaged`);
+  const remedy = /rename that folder.*/.exec(await health())?.[0] ?? "";
+  await site.shell(name, `mv ${path} ${path}.damaged-${role}`);
+  await followHint(operator, remedy);
+  await expect.poll(() => site.shell(name, `ls ${path}/objects/pack`), patiently).toContain(".idx");
+  await expect.poll(health, patiently).not.toContain("damaged");
+  await operator.succeed("backup", "verify", commit, ...there);
+  expect(await isServed(site)).toBe(true);
 }
 
 /** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. `file` fills in a remedy's FILE. */

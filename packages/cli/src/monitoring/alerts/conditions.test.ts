@@ -425,6 +425,7 @@ it.each([
   ["member-certificate-ending", { certificate: { until: now + day, fault: null } }],
   ["member-unreached", { unreached: [{ node: "n3", address: "192.0.2.3:7400" }] }],
   ["agent-port-closed", { agents: { fault: "the port is in use" } }],
+  ["backup-damaged", { backupDamage: { dir: "/var/lib/aether/data/backup.git", why: "a pack is altered" } }],
 ])("%s", (rule, facts) => {
   const bench = newBench();
   const says = (some: object): void => {

@@ -222,7 +222,8 @@ export class ConditionEvaluator extends RuleEvaluator {
     const faults = this.#reports.get(subject);
     if (faults === undefined) return "unknown";
     const summary = faults[condition.name];
-    return summary === undefined ? null : { summary, next: condition.next(subject), needsPerson: true };
+    const { effect = "other" } = condition;
+    return summary === undefined ? null : { summary, effect, next: condition.next(subject), needsPerson: true };
   }
 }
 

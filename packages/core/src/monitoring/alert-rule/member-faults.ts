@@ -1,5 +1,5 @@
 /** What only a member itself knows to be wrong with it. It tells the others with its peer status. It loads no schemas. */
-import type { Finding, Severity } from "../../kernel/condition.ts";
+import { post, type Effect, type Finding, type Severity } from "../../kernel/condition.ts";
 import { dayText } from "../../kernel/text/day-text.ts";
 
 export interface MemberFacts {
@@ -8,6 +8,7 @@ export interface MemberFacts {
   readonly certificate?: { readonly until: number; readonly fault: string | null } | undefined;
   readonly unreached?: readonly { readonly node: string; readonly address: string }[] | undefined;
   readonly agents?: { readonly fault: string | null } | undefined;
+  readonly backupDamage?: { readonly dir: string; readonly why: string } | undefined;
 }
 
 /** The summary of each fault that the member has, by the name of its rule. */
@@ -17,6 +18,7 @@ export interface ReportedCondition {
   readonly name: string;
   readonly about: string;
   readonly severity: Severity;
+  readonly effect?: Effect;
   readonly forMs: number;
   readonly next: (member: string) => Finding["next"];
   readonly says: (facts: MemberFacts, now: number) => string | false;
@@ -63,6 +65,20 @@ export const reportedConditions: readonly ReportedCondition[] = [
     forMs: 60_000,
     next: logs,
     says: ({ node, agents }) => typeof agents?.fault === "string" && `member ${node} serves no agents: ${agents.fault}`,
+  },
+  {
+    name: "backup-damaged",
+    about: "a member's copy of the cluster's backups is damaged",
+    severity: "warning",
+    effect: "redundancy",
+    forMs: 0,
+    next: (member) => ({
+      when: `rename that folder on the host of ${member}, then`,
+      command: "aether backup create",
+      action: post("Back up now", "/v1/backups", {}),
+    }),
+    says: ({ node, backupDamage: damage }) =>
+      damage !== undefined && `the backups of member ${node} in ${damage.dir} are damaged: ${damage.why}`,
   },
 ];
 

@@ -102,6 +102,8 @@ export class BackupController {
   #written: Facts | null = null;
   /** The head of this member's repository; undefined when it has to be read again. */
   #head: string | null | undefined = undefined;
+  /** A repository that was moved away no longer has `#head`. */
+  #lossesSeen = 0;
   /** The index of the newest request that was tried. A newer request does not wait for the back-off. */
   #tried = 0;
   #nextMirror = Number.NEGATIVE_INFINITY;
@@ -324,6 +326,8 @@ export class BackupController {
     if (now() < this.#nextMirror || !this.#mirrorFailed.over(now())) return;
     try {
       if (last === null && open === null) return;
+      if (home.losses !== this.#lossesSeen) this.#head = undefined;
+      this.#lossesSeen = home.losses;
       this.#head ??= await this.#ownHead();
       if (open === null && last?.commit === this.#head) return;
       const leader = peers().find(({ member }) => member === store.role.leader);

@@ -67,7 +67,10 @@ export async function reading<A>(d: BackupDeps, work: (reader: BackupReader) => 
     if (error instanceof Refused) return error.rejection;
     if (error instanceof NoSuchCommit) return reject("not_found", error.message, "aether backup list shows what there is");
     if (error instanceof RangeError) return reject("invalid", error.message, "for example setting/cpu_*, node/n1, or a noun");
-    if (error instanceof ObjectDamaged) return reject("conflict", error.message, backupFault(error, d.backups.home.dir).hint);
+    if (error instanceof ObjectDamaged) {
+      d.backups.damageCheck?.request();
+      return reject("conflict", error.message, backupFault(error, d.backups.home.dir).hint);
+    }
     if (error instanceof BackupFault) return reject("conflict", error.message, "aether backup verify names what is damaged");
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     const { why, hint } = backupFault(error, d.backups.home.dir);
@@ -204,6 +207,7 @@ async function toNow(d: BackupDeps, reader: BackupReader, from: string, patterns
 export function verifyBackup(d: BackupDeps, name?: string): Answer<typeof shapes.VerifyAnswer> {
   return reading(d, async (reader) => {
     const { commit, sound, objects, files, faults, manifest } = await reader.verify(await commitNamed(d, reader, name ?? "HEAD"));
+    if (!sound) d.backups.damageCheck?.request();
     const why = "the manifest cannot be read";
     const audit = manifest === null ? { checked: false, why, agrees: true } : await checkAudit(manifest, d.store);
     const all = audit.agrees ? faults : [...faults, { path: "manifest.json", what: audit.why }];

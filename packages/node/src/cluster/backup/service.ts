@@ -30,6 +30,7 @@ import { backupControllers, type BackupPass, type BackupPasses } from "./passes.
 import { Pusher } from "./pusher.ts";
 import { RepositoryHome } from "./repository-home.ts";
 import { pruneHistory } from "./retention.ts";
+import { DamageCheck } from "./damage-check.ts";
 
 export interface BackupServiceParts {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -49,6 +50,7 @@ export interface BackupService {
   readonly home: RepositoryHome;
   /** The work that a controller runner calls: `write` makes or mirrors backups, and `push` sends them to the remote. */
   readonly passes: BackupPasses;
+  readonly damageCheck?: DamageCheck;
   /** Whether this member's repository is the one that the others mirror. */
   readonly writes: boolean;
   /** Over the repository as it is now; rejects where it cannot be read. */
@@ -84,16 +86,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
   const tidier = new Tidier(home, () => pruneHistory(home, p.settings, p.store.world), log);
   const ending = new AbortController();
   const moments = new LastReplay();
-  const pusher = new Pusher({
-    cluster,
-    remote: settings.remote,
-    dir: home.dir,
-    store,
-    push: async (how) => push(await home.repository(), buildRemote(p), { ...how, pace: ownPace(), signal: ending.signal }),
-    submit: anywhere,
-    log,
-    now: () => performance.now(),
-  });
+  const pusher = createPusher(p, home, anywhere, ending.signal);
   const reader = async (): Promise<BackupReader> => {
     await home.repository();
     return BackupReader.open(home.dir, registry, ownPace());
@@ -121,8 +114,10 @@ export function openBackups(p: BackupServiceParts): BackupService {
   });
   const catchUp = createCatchUp(p, home, tidier, () => controller.writes);
   const running = createPasses(controller, pusher, ending.signal);
+  const damageCheck = new DamageCheck({ dir: home.dir, signal: ending.signal, now: () => performance.now() });
   return {
-    passes: running.passes,
+    passes: { ...running.passes, check: (wakeIn) => damageCheck.pass(wakeIn) },
+    damageCheck,
     settings,
     home,
     get writes() {
@@ -156,6 +151,18 @@ export const repositoryFolder = ({
   node,
 }: Pick<BackupServiceParts, "settings" | "dataDir" | "node">): string =>
   path === null ? join(dataDir, "backup.git") : join(path, `${node}.git`);
+
+const createPusher = (p: BackupServiceParts, home: RepositoryHome, submit: Submitter, signal: AbortSignal): Pusher =>
+  new Pusher({
+    cluster: p.cluster,
+    remote: p.settings.remote,
+    dir: home.dir,
+    store: p.store,
+    push: async (how) => push(await home.repository(), buildRemote(p), { ...how, pace: ownPace(), signal }),
+    submit,
+    log: p.log,
+    now: () => performance.now(),
+  });
 
 const createCatchUp = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, writes: () => boolean): CatchUp =>
   new CatchUp({
