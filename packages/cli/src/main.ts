@@ -27,8 +27,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     ({ command } = parsed.call);
     shell.begin?.();
     const context = parsed.call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
-    const { load } = command;
-    const run: Run = async (call, ownShell) => runWithNames((await load()).run, call, ownShell);
+    const run: Run = (call, ownShell) => runWithNames(loadAndRun, call, ownShell);
     if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell, run);
     return await run(parsed.call, shell);
   } catch (thrown) {
@@ -40,6 +39,14 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     return error.code;
   }
 }
+
+const loadAndRun: Run = async (call, shell) => {
+  const { load, findingsOf } = call.command;
+  const code = await (await load()).run(call, shell);
+  if (findingsOf !== undefined && call.output !== "json")
+    await (await import("./base/context/findings.ts")).warnBelowList(call, shell);
+  return code;
+};
 
 async function parseAnyLine(words: readonly string[]): Promise<Parsed> {
   const { commands, groups } = await import("./commands.ts");

@@ -18,6 +18,7 @@ import type { Hit } from "../text/search.ts";
 import type { Tone } from "../text/tones.ts";
 import { counted, shareText } from "../text/words.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
+import { toneOf } from "../text/tones.ts";
 
 type Routings = { readonly routings: readonly RoutingShown[] };
 type Certificates = { readonly acme: string | null; readonly certificates: readonly HostCertificate[] };
@@ -75,7 +76,7 @@ async function findEntrances(): Promise<readonly Hit[]> {
 }
 
 function RouteTable() {
-  const read = useWorld<Routings>(apiPaths.routings.list, ["routing", "entrance"]);
+  const read = useWorld<Routings>(apiPaths.routings.list, ["routing", "entrance", "alert"]);
   return (
     <div class="card">
       <Loaded read={read}>
@@ -160,7 +161,7 @@ function MaintenanceSwitch({ routing: { service, maintenance } }: { readonly rou
 }
 
 function RouteStatus({
-  routing: { sides, behind, maintenance },
+  routing: { sides, behind, maintenance, findings: [finding] = [] },
   hasEntrance,
 }: {
   readonly routing: RoutingShown;
@@ -168,6 +169,7 @@ function RouteStatus({
 }) {
   if (!hasEntrance) return <Status of="no entrance serves" tone="bad" />;
   if (maintenance !== undefined && behind.length === 0) return <Status of="in maintenance" tone="warn" />;
+  if (finding !== undefined) return <Status of={finding.rule} tone={toneOf(finding.severity)} />;
   if (sides.every(({ instances }) => instances.length === 0)) return <Status of="no instance" tone="warn" />;
   return behind.length > 0 ? (
     <Status of="" tone="busy" children={`waits for ${behind.join(", ")}`} />

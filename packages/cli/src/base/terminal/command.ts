@@ -96,6 +96,8 @@ export interface CommandSpec {
   readonly args: readonly Argument[];
   readonly flags: readonly Flag[];
   readonly outputs: readonly OutputFormat[];
+  /** For a list without a column of findings: the nouns or rules whose findings are printed below its table. */
+  readonly findingsOf?: readonly string[];
   /** Not listed in help and completions. */
   readonly hidden?: boolean;
   readonly load: () => Promise<{ readonly run: Run }>;

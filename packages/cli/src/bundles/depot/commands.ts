@@ -27,6 +27,7 @@ export const depotCommands: readonly CommandSpec[] = [
     args: [{ name: "role", about: "only this role", optional: true }],
     flags: [],
     outputs: allOutputs,
+    findingsOf: ["node-role", "role-removal"],
     load: () => import("./list.ts"),
   },
   {

@@ -19,6 +19,7 @@ const readCommands: readonly CommandSpec[] = [
     args: [],
     flags: [{ name: "limit", kind: "integer", placeholder: "N", about: "maximum number of commits (20)" }],
     outputs: ["table", "wide", "json"],
+    findingsOf: ["backup", "backup-damaged"],
     load: () => import("./list.ts"),
   },
   {

@@ -12,7 +12,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { deploymentsNamed, readDeployment, withApplications } from "./targets.ts";
+import { deploymentsNamed, readDeployment, readServices, withApplications } from "./targets.ts";
 import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
 
 /** `live` is the comparison of the two releases' traffic right now, which is newer than the one in the log. */
@@ -30,6 +30,7 @@ export const run: Run = (call, shell) =>
         : all.map((one) => formatStatus(one, isShow, shell)).join("\n");
     if (isShow || !call.switched("watch")) {
       shell.out(text(await read()));
+      if (!isShow) await warnOfServices(api, named, shell);
       return exit.done;
     }
     const isScreen = shell.outIsTerminal && call.output !== "json";
@@ -39,8 +40,19 @@ export const run: Run = (call, shell) =>
         shell.out(call.output === "json" || before.length === 0 ? text(now) : `\n${text(now)}`);
       if (now.every(({ state }) => isFinal(state))) break;
     }
+    await warnOfServices(api, named, shell);
     return exit.done;
   });
+
+/** A deployment that has completed says nothing of how its application serves now. */
+async function warnOfServices(api: Api, deployments: readonly { readonly application: string }[], shell: Shell): Promise<void> {
+  const applications = new Set(deployments.map(({ application }) => application));
+  for (const { application, name, fullName = name, findings = [] } of (await orNull(readServices(api))) ?? []) {
+    if (!applications.has(application) || findings.length === 0) continue;
+    for (const { summary } of findings) shell.err(`warning: ${printable(summary)}\n`);
+    shell.err(`  to see why: aether why ${fullName}\n`);
+  }
+}
 
 async function readStatus(api: Api, id: string): Promise<Status> {
   const deployment = await readDeployment(api, id);

@@ -70,6 +70,7 @@ export const serviceCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: allOutputs,
+    findingsOf: ["feed"],
     load: async () => ({ run: (await import("./feeds.ts")).list }),
   },
   {

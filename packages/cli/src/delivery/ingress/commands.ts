@@ -186,6 +186,7 @@ export const routeCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: allOutputs,
+    findingsOf: ["certificate", "cloud-certificate"],
     load: () => import("./tls-list.ts"),
   },
   {

@@ -8,6 +8,7 @@ import { readRoutings } from "../deploy/targets.ts";
 import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
 import { routeUrl } from "./url.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
+import { findingColumn } from "../../base/placement/text.ts";
 
 type Row = RoutingShown & { readonly urls: readonly string[] };
 
@@ -38,6 +39,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
     wide: true,
   },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
+  findingColumn(rows),
 ];
 
 /** `aether ingress route list`. */

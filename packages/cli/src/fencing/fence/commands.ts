@@ -62,6 +62,7 @@ export const fenceCommands: readonly CommandSpec[] = [
       stale,
     ],
     outputs: allOutputs,
+    findingsOf: ["fence"],
     load: () => import("./list.ts"),
   },
   {

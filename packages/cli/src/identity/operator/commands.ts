@@ -37,6 +37,7 @@ export const operatorCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: allOutputs,
+    findingsOf: ["operator"],
     load: () => import("./list.ts"),
   },
   {

@@ -67,7 +67,7 @@ async function repairBackups(site: Site, role: string): Promise<void> {
   await operator.run("backup", "verify", ...there);
   const health = async () => (await operator.run("health")).stdout;
   await expect.poll(health, patiently).toContain(`member ${name} in ${path} are damaged`);
-  const remedy = /rename that folder.*/.exec(await health())?.[0] ?? "";
+  const remedy = /rename that folder.*/.exec((await operator.succeed("backup", "list")).stderr)?.[0] ?? "";
   await site.shell(name, `mv ${path} ${path}.damaged-${role}`);
   await followHint(operator, remedy);
   await expect.poll(() => site.shell(name, `ls ${path}/objects/pack`), patiently).toContain(".idx");

@@ -13,6 +13,7 @@ export const operationCommands: readonly CommandSpec[] = [
     args: [],
     flags: [text("kind", "KIND", "only those of this kind, such as reboot or rollout")],
     outputs: tableAndJson,
+    findingsOf: ["operation", "rollout"],
     load: () => import("./list.ts"),
   },
   {

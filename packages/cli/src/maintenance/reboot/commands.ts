@@ -40,6 +40,7 @@ export const rebootCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: tableAndJson,
+    findingsOf: ["reboot"],
     load: () => import("./list.ts"),
   },
   {

@@ -97,6 +97,7 @@ export const machineCommands: readonly CommandSpec[] = [
       stale,
     ],
     outputs: allOutputs,
+    findingsOf: ["machine"],
     load: () => import("./list.ts"),
   },
   {

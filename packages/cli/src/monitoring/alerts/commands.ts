@@ -22,10 +22,14 @@ export const scopeFlags: readonly Flag[] = [
   text("pool", "POOL", "only for nodes of this pool"),
 ];
 
+/** Only a full name is resolved: a word without an application is the subject's id, and may be a node. */
+const subjectNames = [{ kinds: ["workload", "volume"], within: /(?<=:)[^/]+\/[^*]+$/g, mayBePath: true }] as const;
+
 const pattern = {
   name: "alert",
   about: "RULE:SUBJECT, in which * stands for any text; or RULE for all its alerts",
   completion: "alert",
+  names: subjectNames,
 } as const;
 const ruleName = { name: "name", about: "the rule's name", completion: "alert-rule" } as const;
 const receiverName = { name: "name", about: "the receiver's name", completion: "receiver" } as const;
@@ -116,7 +120,7 @@ export const alertCommands: readonly CommandSpec[] = [
     path: ["alert", "silence", "remove"],
     summary: "End a silence now",
     examples: [{ line: "aether alert silence remove '*:box7'", about: "" }],
-    args: [{ name: "alert", about: "as it was silenced" }],
+    args: [{ name: "alert", about: "as it was silenced", names: subjectNames }],
     flags: [],
     outputs: tableAndJson,
     load: alerts("unsilence"),
@@ -219,6 +223,7 @@ export const alertCommands: readonly CommandSpec[] = [
     args: [],
     flags: [stale],
     outputs: allOutputs,
+    findingsOf: ["receiver"],
     load: receivers("list"),
   },
   {

@@ -69,6 +69,11 @@ it("a site that answers 502 and a closed route are findings, and a visitor who r
   await expect.poll(health, patiently).toMatch(/(?=.*critical: the error rate of shop\/pay)(?=.*critical: wiki: the route)/s);
   expect(Object.fromEntries(statuses)).toEqual({ pay: 502, blog: 500 });
   expect((await aether("app list")).stdout).toMatch(/blog +running.*pay +failing.*wiki +failing/s);
+  expect.soft((await aether("ingress route list")).stdout).toMatch(/pay .*route-failing\n.*wiki .*route-closed/);
+  expect.soft((await aether("app status shop")).stderr).toMatch(/warning: the error rate of shop\/pay.*\n.*aether why shop\/pay/);
+  expect.soft((await aether("alert show route-failing:shop/pay")).stdout).toMatch(/^route-failing:pay +critical/);
+  expect.soft((await aether("alert silence add *:shop/pay")).stdout).toContain("it matches 1 alert");
+  await aether("alert silence remove *:shop/pay");
 
   await aether(`secret set staff @${write("passwords", "ada:a-password\n")}`);
   await expect.poll(health, patiently).not.toContain("wiki");

@@ -39,6 +39,7 @@ export const logSinkCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: tableAndJson,
+    findingsOf: ["log-sink"],
     load: async () => ({ run: (await import("./run.ts")).list }),
   },
   {

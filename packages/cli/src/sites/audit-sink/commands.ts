@@ -39,6 +39,7 @@ export const sinkCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: tableAndJson,
+    findingsOf: ["audit-sink"],
     load: async () => ({ run: (await import("./sinks.ts")).list }),
   },
   {

@@ -21,6 +21,7 @@ export const fleetCommands: readonly CommandSpec[] = [
     args: [{ name: "pattern", about: "a name, with * and ?", optional: true }],
     flags: [{ name: "unhealthy", kind: "switch", about: "leave out the sites that are healthy" }, stale],
     outputs: allOutputs,
+    findingsOf: ["site"],
     load: () => import("./read.ts").then(({ list }) => ({ run: list })),
   },
   {

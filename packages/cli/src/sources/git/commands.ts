@@ -102,6 +102,7 @@ export const gitCommands: readonly CommandSpec[] = [
     args: [],
     flags: [stale],
     outputs: allOutputs,
+    findingsOf: ["git-source"],
     load: show("list"),
   },
   {

@@ -15,9 +15,7 @@ import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/words";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
-import { clientOf, type Api } from "../../base/context/api.ts";
-import { orNull } from "../../base/placement/read.ts";
-import { printable } from "../../base/terminal/printable.ts";
+import { warnOfFindings } from "../../base/context/findings.ts";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -61,22 +59,9 @@ export const run: Run = (call, shell) =>
     );
     printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
     if (backup !== null) shell.err(warningsOf(backup));
-    shell.err(await findingsText(api, id));
+    await warnOfFindings(api, shell, ({ thing, effect }) => thing?.id === id && nounsByKind.volume.includes(thing.noun) && effect === "data");
     return exit.done;
   });
-
-/** Empty from members of 0.7.0, which lack the route. */
-async function findingsText(api: Api, id: string): Promise<string> {
-  const { findings = [] } = (await orNull(clientOf(api).findings.list({ query: { consistency: "stale" } }))) ?? {};
-  const own = findings.filter(
-    ({ thing, effect }) => thing?.id === id && nounsByKind.volume.includes(thing.noun) && effect === "data",
-  );
-  const lines = own.flatMap(({ summary, remedies }) => [
-    `warning: ${summary}`,
-    ...remedies.map(({ when, command }) => `  ${when}: ${command}`),
-  ]);
-  return lines.map((line) => `${printable(line)}\n`).join("");
-}
 
 function leftoverText(id: string, node: string, folder: string): string {
   const time = asideTimeOf(folder);

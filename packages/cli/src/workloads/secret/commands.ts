@@ -99,6 +99,7 @@ export const secretCommands: readonly CommandSpec[] = [
     args: [],
     flags: [],
     outputs: allOutputs,
+    findingsOf: ["secret-store-outage"],
     load: async () => ({ run: (await import("./stores.ts")).list }),
   },
   {

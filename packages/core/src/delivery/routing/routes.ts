@@ -8,6 +8,9 @@ import { entrancesBehind } from "./confirmation.ts";
 import { Maintenance, Routing } from "./spec.ts";
 import { routings } from "./state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
+import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { findingsField } from "../../monitoring/alert/state.ts";
+import { services } from "../application/state.ts";
 
 export const RoutingShown = named(
   "Routing",
@@ -22,6 +25,7 @@ export const RoutingShown = named(
     addresses: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Only while the service is in maintenance. */
     maintenance: Schema.optionalKey(Maintenance),
+    findings: Schema.optionalKey(ListedFindings),
     ...Routing.fields,
   }),
 );
@@ -53,6 +57,7 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
           behind,
           addresses,
           ...(maintenance && { maintenance }),
+          ...findingsField(world, [[services.name, service], [routings.name, service]]),
           ...row.routing,
         };
       },
