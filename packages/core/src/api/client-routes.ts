@@ -554,6 +554,7 @@ export const clientRoutes = {
     publicEndpoints: "GET /v1/public-endpoints",
     drain: "POST /v1/nodes/{name}/drain",
     undrain: "POST /v1/nodes/{name}/undrain",
+    retry: "POST /v1/nodes/{name}/retry",
     shutdown: "POST /v1/nodes/{name}/shutdown",
   },
   agentUpgrades: {

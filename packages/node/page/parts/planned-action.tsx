@@ -11,7 +11,7 @@ interface Planning<Plan> {
   readonly children: (plan: Plan) => ComponentChildren;
 }
 
-interface Props<Plan> extends Planning<Plan>, Pick<ActionProps, "label" | "question" | "command" | "path" | "done"> {
+interface Props<Plan> extends Planning<Plan>, Pick<ActionProps, "label" | "question" | "command" | "path" | "method" | "kind" | "done"> {
   readonly apply: (plan: Plan, running: Running) => Promise<unknown>;
 }
 
@@ -22,7 +22,7 @@ export function PlannedAction<Plan>({ read, apply, children, ...action }: Props<
     await apply(seen.current, running);
   };
   return (
-    <Action {...action} kind="danger" wide run={run}>
+    <Action kind="danger" {...action} wide run={run}>
       <ShownPlan read={read} seen={seen}>
         {children}
       </ShownPlan>

@@ -41,17 +41,54 @@ export const plainRequests: Readonly<Record<string, PlainRequest>> = {
     label: "Start again",
     path: ({ id, name }) => (name.includes("/") ? stops.startService(id) : stops.startApplication(id)),
   },
+  "backup push": {
+    label: "Push",
+    path: () => apiPaths.backups.push,
+    body: ({ flags }) => ({ force: flags.has("force") }),
+    flags: ["force"],
+  },
+  "cluster repair-time": { label: "Set the time back", path: () => apiPaths.cluster.repairTime, body: () => ({ clock: Date.now() }) },
   "fence cancel": { ...byId("Cancel the fence", apiPaths.fences.cancel), flags: ["reason"] },
   "fence confirm": { ...byId("Confirm that it is off", apiPaths.fences.confirm), flags: ["reason"] },
   "git resume": byId("Resume", apiPaths.git.resume),
   "ingress maintenance off": { ...byId("End the maintenance", apiPaths.routings.endMaintenance), method: "DELETE" },
   "ingress tls renew": byId("Renew", apiPaths.tls.renew),
   "node power": { ...byId("Switch the power", apiPaths.power.set), body: ({ second }) => ({ action: second }) },
+  "node retry": byId("Try again", apiPaths.nodes.retry),
   "node undrain": byId("Put back on duty", apiPaths.nodes.undrain),
   "operation cancel": byId("Cancel the operation", apiPaths.operations.cancel),
   "workload recover": byId("Bring it back", workloads.recover),
   "workload start": byId("Start again", (id) => (id.includes(".") ? stops.startInstance(id) : workloads.start(id))),
 };
+
+/** Commands that have a plan, or must first read their subject. parts/remedies/dialogs.tsx draws them. */
+export const plannedCommands = {
+  "app cancel": {},
+  "app promote": {},
+  "app resume": {},
+  "app restore": { flags: ["backup", "undo"] },
+  "app rollback": { flags: ["to"] },
+  "app scale": { flags: ["instances"] },
+  "backup restore": { flags: ["at-index", "only"] },
+  "ingress open": {},
+  "node recover": {},
+  "volume choose": {},
+  "volume promote": {},
+  "volume restore": { flags: ["undo"] },
+  "volume resync": {},
+  "workload scale": { flags: ["instances"] },
+} satisfies Record<string, Understood>;
+
+/** Why a command that changes something has no button. */
+const terminalReasons = {
+  "it needs the files or logins on your computer": /^aether (?:backup drill|cluster (?:apply|recover|start|upgrade)|deploy|node replace|run)\b/,
+  "a browser's session may not change whom the cluster trusts": /^aether node (?:accept-host-key|revoke) /,
+  "a browser's session may not change the systems or disks of hosts":
+    /^aether (?:machine (?:inspect|install|reinstall|release|rescue|retire|test)|rollout rollback|site replicate) /,
+};
+
+export const findTerminalReason = (command: string): string | undefined =>
+  Object.entries(terminalReasons).find(([, pattern]) => pattern.test(command))?.[0];
 
 interface Page extends Understood {
   readonly place: (call: Call) => Partial<Place>;
@@ -77,11 +114,13 @@ export const pages: Readonly<Record<string, Page>> = {
   "operation resume": one("operations", "retry"),
   "operation show": one("operations"),
   "operator list": list("people"),
+  "operator revoke": list("people"),
   "secret set": one("secrets"),
   "site show": one("sites"),
   "volume grow": one("volumes", "size"),
   "volume job list": one("volumes"),
   "volume list": list("volumes"),
+  "volume remove": one("volumes", "snapshot"),
   "volume show": one("volumes"),
   "workload show": one("workloads"),
   "workload top": { place: ({ flags }) => ({ view: "nodes", id: flags.get("node") ?? "" }), flags: ["node", "sort"] },
@@ -96,12 +135,13 @@ export const pages: Readonly<Record<string, Page>> = {
 };
 
 /** Undefined if the table lacks the command or one of its flags, or if the person has yet to fill in an argument. */
-export function findIn<Entry extends Understood>(
-  table: Readonly<Record<string, Entry>>,
+export function findIn<Path extends string, Entry extends Understood>(
+  table: Readonly<Record<Path, Entry>>,
   command: string,
-): { readonly entry: Entry; readonly call: Call } | undefined {
-  const [path, entry] = Object.entries(table).find(([words]) => `${command} `.startsWith(`aether ${words} `)) ?? [];
-  if (path === undefined || entry === undefined) return undefined;
+): { readonly path: Path; readonly entry: Entry; readonly call: Call } | undefined {
+  const path = (Object.keys(table) as Path[]).find((words) => `${command} `.startsWith(`aether ${words} `));
+  if (path === undefined) return undefined;
+  const entry = table[path];
   const words = argumentsOf(command).slice(1 + path.split(" ").length);
   const isFlag = (word = ""): boolean => word.startsWith("--");
   const given = words.flatMap((word, at) => (isFlag(word) ? [[word.slice(2), words[at + 1] ?? ""] as const] : []));
@@ -109,5 +149,5 @@ export function findIn<Entry extends Understood>(
   const [name = "", second = "", third] = words.filter((word, at) => !isFlag(word) && !isFlag(words[at - 1]));
   const knowsFlags = flags.size === given.length && given.every(([flag]) => entry.flags?.includes(flag));
   if (!knowsFlags || third !== undefined || /^[A-Z]+$/.test(name)) return undefined;
-  return { entry, call: { name, id: name, second, flags } };
+  return { path, entry, call: { name, id: name, second, flags } };
 }

@@ -15,10 +15,9 @@ import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import type { Tone } from "../text/tones.ts";
+import { toneOf, type Tone } from "../text/tones.ts";
 import { counted, shareText } from "../text/words.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
-import { toneOf } from "../text/tones.ts";
 
 type Routings = { readonly routings: readonly RoutingShown[] };
 type Certificates = { readonly acme: string | null; readonly certificates: readonly HostCertificate[] };

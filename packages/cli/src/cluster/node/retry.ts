@@ -9,6 +9,7 @@ import { nodeNamed } from "../../base/members/node-name.ts";
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
+  // A member of 0.7.0 lacks the route `nodes.retry`.
   const body = RetryInstance.of(name, {});
   const { index, changed } = await clientOf(connection.api).cluster.command(once({ body }));
   connection.close();

@@ -7,24 +7,19 @@ import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { defaultSettings, localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
 
 const portsTried = 100;
 
-export const machineDefaults: EntranceSettings = { address: "0.0.0.0", httpPort: 80, httpsPort: 443, proxy: "auto" };
+export const machineDefaults = defaultSettings;
 
-/**
- * Defaults for a local cluster, whose nodes share this computer and may lack root. Each gets its own loopback address, so that all can use
- * the same ports.
- */
+/** The defaults of a local cluster, on ports that are free. */
 export async function localDefaults(others: readonly EntranceSettings[]): Promise<EntranceSettings> {
-  let last = 1;
-  while (others.some(({ address }) => address === `127.0.0.${last}`)) last++;
-  const address = `127.0.0.${last}`;
+  const { address, httpPort, httpsPort } = localSettingsBeside(others);
   const firstFree = async (from: number): Promise<number> => {
     for (let port = from; port < from + portsTried; port++) if ((await obstacleAt(address, port)) === null) return port;
     throw new Failure(exit.failed, `${address} has no free port from ${from} on`, "name two with --http-port and --https-port");
   };
-  const { httpPort = 8_080, httpsPort = 8_443 } = others.find((other) => other.address.startsWith("127.")) ?? {};
   return { address, httpPort: await firstFree(httpPort), httpsPort: await firstFree(httpsPort), proxy: "auto" };
 }
 

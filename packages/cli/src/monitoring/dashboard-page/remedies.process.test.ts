@@ -4,11 +4,13 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
 import { deployNotes, patiently, repositoryPassword } from "../../journey/testing/lost-cluster.ts";
 import { Operator } from "../../testing/operator.ts";
 import { Tab } from "./testing/tab.ts";
+import type { AlertShown } from "@aether/core/internal/monitoring/alert/shapes";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 
 const operator = new Operator("remedies", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
 const aether = (line: string) => operator.succeed(...line.split(" "));
@@ -36,6 +38,25 @@ async function agree(label: string, plan: RegExp, word: string): Promise<void> {
   await dialog().getByLabel(`Type ${word} to confirm`).fill(word);
   await tab.confirm(label);
 }
+
+const alertWith = (command: string): AlertShown => ({
+  id: "made-up:a9",
+  rule: "made-up",
+  subject: "a9",
+  thing: null,
+  state: "firing",
+  severity: "warning",
+  summary: "something is wrong",
+  next: { when: "to repair it", command: `aether ${command}` },
+  action: null,
+  needsPerson: true,
+  since: 1,
+  count: 1,
+  silenced: false,
+  acknowledged: null,
+  flapping: false,
+  resolved: null,
+});
 
 describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {
@@ -83,6 +104,26 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
   });
 
+  it.each([
+    ["volume choose notes/web.0.data a9", "Choose this copy", "notes/web.0.data", "/v1/volumes/web.0.data/choose"],
+    ["volume resync notes/web.0.data a9", "Overwrite the copy", "a9", "/v1/volumes/web.0.data/copies/a9/resync"],
+    ["node retry n1", "Try again", undefined, "/v1/nodes/n1/retry"],
+    ["cluster repair-time", "Set the time back", undefined, "/v1/cluster/repair-time"],
+  ])("takes `%s` to the cluster's rules, with the command's consent", async (command, label, word, path) => {
+    // This cluster has no DRBD, no cloud and the right time. So the page is given the remedy, and the rules find nothing to do.
+    onTestFinished(() => tab.page.unrouteAll({ behavior: "ignoreErrors" }));
+    await tab.goTo("#/");
+    const volume = await operator.json<VolumeShown>("volume", "show", "notes/web.0.data");
+    await tab.page.route(/\/v1\/volumes\/web.0.data$/, (route) => route.fulfill({ json: { ...volume, rival: "a9" } }));
+    await tab.page.route(/\/v1\/alerts(?:\?|$)/, (route) => route.fulfill({ json: { index: 1, alerts: [alertWith(command)] } }));
+    await tab.goTo("#/alerts");
+    await tab.button(`${label}…`).click();
+    if (word !== undefined) await dialog().getByLabel(`Type ${word} to confirm`).fill(word);
+    const answer = tab.page.waitForResponse((response) => response.url().endsWith(path));
+    await dialog().getByRole("button", { name: label, exact: true }).click();
+    expect([200, 404, 409], await (await answer).text()).toContain((await answer).status());
+  });
+
   it("warns of the instance that a drain leaves down", async () => {
     await tab.goTo(`#/nodes/${dataNode}`);
     await tab.button("Drain…").click();
@@ -118,5 +159,17 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     await press("What to do", "Recover");
     await agree("Recover", /notes\/web.0.data: from backup \w+, .* later writes are lost/, dataNode);
     await expect.poll(() => visit(), patiently).toBe("rows: /saved");
+  });
+
+  it("opens an entrance when there is none", async () => {
+    await aether("alert rule set routes-unserved --for 1s");
+    await aether(`ingress close ${dataNode === "a1" ? "a2" : "a1"}`);
+    await press("What to do", "Open the entrance");
+    const port = await freePort();
+    await dialog().getByLabel("HTTP port").fill(String(port));
+    await dialog().getByLabel("HTTPS port").fill(String(await freePort()));
+    expect.soft(await tab.barriers()).toEqual([]);
+    await tab.confirm("Open the entrance");
+    await expect.poll(() => visit(`http://127.0.0.1:${port}`), patiently).toBe("rows: /saved");
   });
 });

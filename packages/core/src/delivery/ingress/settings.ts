@@ -78,7 +78,7 @@ export const distrustsItsBalancer = ({ loadBalancers = [], trustedProxies = [] }
   loadBalancers.length > 0 && trustedProxies.length === 0;
 export const trustReason = "or allow lists would see the load balancer's address, and redirects to HTTPS would never end";
 
-export const defaultSettings: EntranceSettings = { address: "0.0.0.0", httpPort: 80, httpsPort: 443, proxy: "auto" };
+export { defaultSettings } from "./defaults.ts";
 
 export const faultCharsMax = 500;
 

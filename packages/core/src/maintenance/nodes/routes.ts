@@ -22,6 +22,7 @@ import { withHost } from "../../kernel/address.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
 import { nodeFindingsField } from "../../monitoring/alert/state.ts";
+import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
@@ -114,6 +115,15 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     success: Written,
     readFirst: true,
     command: (world, { params: { name } }) => (isOnlyAgent(world, name) ? UndrainAgent : UndrainNode).unparsed(name, {}),
+  }),
+  retry: route({
+    method: "POST",
+    path: "/v1/nodes/{name}/retry",
+    roles: ["operator"],
+    summary: "Let the leader try again to create a node's machine in a cloud",
+    params,
+    success: Written,
+    command: (_world, { params: { name } }) => RetryInstance.unparsed(name, {}),
   }),
   shutdown: route({
     method: "POST",

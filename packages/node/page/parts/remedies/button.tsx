@@ -1,7 +1,4 @@
-/**
- * The button for a remedy or an undo. It is derived from the command, so a new finding gets one without a change here. A command that needs
- * the operator's own computer, such as one that logs in to hosts, has none. Nor has one whose route a session may not call.
- */
+/** The button for a remedy or an undo. It is derived from the command, so a new finding gets one without a change here. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { findHintedNames, type NameMatch } from "@aether/core/internal/workloads/names/words";
 import type { ComponentChildren } from "preact";
@@ -10,26 +7,32 @@ import { state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { isOffered } from "../../data/views.ts";
 import { withQuery, type Place } from "../../text/place.ts";
-import { findIn, pages, plainRequests, type Call, type OfferedRemedy, type PlainRequest } from "../../text/remedies.ts";
+import { findIn, findTerminalReason, pages, plainRequests, plannedCommands, type Call, type OfferedRemedy, type PlainRequest } from "../../text/remedies.ts";
 import { RemedyAction } from "./line.tsx";
 import { dialogs } from "./dialogs.tsx";
 
 export function RemedyButton(remedy: OfferedRemedy) {
   const { command } = remedy;
-  const dialog = findIn(dialogs, command);
+  const dialog = findIn(plannedCommands, command);
   const plain = findIn(plainRequests, command);
   const page = findIn(pages, command);
   const found = dialog ?? plain ?? page;
-  if (found === undefined) return null;
+  if (found === undefined) return <TerminalNote command={command} />;
+  const Dialog = dialog && dialogs[dialog.path];
   return (
     <WithId key={command} command={command} call={found.call}>
       {(call) => [
-        dialog && <dialog.entry.Button {...call} />,
+        Dialog && <Dialog {...call} />,
         plain && <Plain request={plain.entry} call={call} remedy={remedy} />,
         page && <PageLink place={page.entry.place(call)} />,
       ]}
     </WithId>
   );
+}
+
+function TerminalNote({ command }: { readonly command: string }) {
+  const reason = findTerminalReason(command);
+  return reason === undefined ? null : <span class="quiet">Use a terminal: {reason}.</span>;
 }
 
 interface WithIdProps {

@@ -8,7 +8,7 @@ import type { FunctionComponent } from "preact";
 import { call, request } from "../../data/api.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
-import type { Call, Understood } from "../../text/remedies.ts";
+import type { Call, plannedCommands } from "../../text/remedies.ts";
 import { RestoreApplication } from "../application/restore.tsx";
 import { GoBack, ScaleService, ScaleWorkload } from "../edit/tools.tsx";
 import { PlanLines, PlannedAction } from "../planned-action.tsx";
@@ -19,19 +19,24 @@ import { Restore, UndoRestore } from "../volumes/actions.tsx";
 import { Promote } from "../volumes/copies.tsx";
 import { RecoverNode } from "./recover-node.tsx";
 import { state } from "../../data/state.ts";
+import { ChooseCopy, ResyncCopy } from "./choose-copy.tsx";
+import { OpenEntrance } from "./open-entrance.tsx";
 
-export const dialogs: Readonly<Record<string, Understood & { readonly Button: FunctionComponent<Call> }>> = {
-  "app cancel": { Button: (named) => <Steer {...named} verb="rollback" /> },
-  "app promote": { Button: (named) => <Steer {...named} verb="promote" /> },
-  "app resume": { Button: (named) => <Steer {...named} verb="resume" /> },
-  "app restore": { Button: RestoreAllVolumes, flags: ["backup", "undo"] },
-  "app rollback": { Button: RollBack, flags: ["to"] },
-  "app scale": { Button: Scale, flags: ["instances"] },
-  "backup restore": { Button: RestoreThing, flags: ["at-index", "only"] },
-  "node recover": { Button: ({ id }) => <RecoverNode node={id} /> },
-  "volume promote": { Button: PromoteVolume },
-  "volume restore": { Button: RestoreVolume, flags: ["undo"] },
-  "workload scale": { Button: ScaleAlone, flags: ["instances"] },
+export const dialogs: Readonly<Record<keyof typeof plannedCommands, FunctionComponent<Call>>> = {
+  "app cancel": (named) => <Steer {...named} verb="rollback" />,
+  "app promote": (named) => <Steer {...named} verb="promote" />,
+  "app resume": (named) => <Steer {...named} verb="resume" />,
+  "app restore": RestoreAllVolumes,
+  "app rollback": RollBack,
+  "app scale": Scale,
+  "backup restore": RestoreThing,
+  "ingress open": ({ id }) => <OpenEntrance node={id} />,
+  "node recover": ({ id }) => <RecoverNode node={id} />,
+  "volume choose": ChooseCopy,
+  "volume promote": PromoteVolume,
+  "volume restore": RestoreVolume,
+  "volume resync": ResyncCopy,
+  "workload scale": ScaleAlone,
 };
 
 /** Undefined for a deployment, and for a whole application, whose name may be the id of another's service. */

@@ -1,5 +1,7 @@
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
-import { findIn, pages, plainRequests } from "../../../page/text/remedies.ts";
+import { findIn, findTerminalReason, pages, plainRequests, plannedCommands } from "../../../page/text/remedies.ts";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { pathPattern } from "@aether/core/internal/kernel/route";
 import { listRoutes } from "../dashboard/session-routes.ts";
@@ -11,6 +13,9 @@ function requestOf(command: string) {
 
 it.each([
   ["aether node power n2 on", "/v1/nodes/n2/power", { action: "on" }],
+  ["aether node retry n4", "/v1/nodes/n4/retry", undefined],
+  ["aether backup push --force", "/v1/backups/push", { force: true }],
+  ["aether cluster repair-time", "/v1/cluster/repair-time", { clock: expect.any(Number) }],
   ["aether fence confirm --reason TEXT n2", "/v1/fences/n2/confirm", undefined],
   ["aether ingress tls renew '*.example.com'", "/v1/tls/certificates/*.example.com/renew", undefined],
 ])("the button of `%s` sends its request", (command, path, body) => {
@@ -41,4 +46,26 @@ it("an operator's session may send what the buttons send", () => {
     `GET ${apiPaths.volumeBackups.job("a")}`,
   ];
   expect(lines.filter((line) => !allowed.some((pattern) => pattern.test(line)))).toEqual([]);
+});
+
+/** The commands in the code that makes findings, with `x` for each name. */
+function listRemedies(): readonly string[] {
+  const files = globSync(join(import.meta.dirname, "../../../../core/src/**/*.ts")).filter((file) => !/\.test\.|testing/.test(file));
+  const texts = files.map((file) => readFileSync(file, "utf8")).filter((text) => /kernel\/(?:condition|remedy)\.ts/.test(text));
+  const code = texts.join("\n").replaceAll(/\/\*\*.*?\*\/|^ *\/\/[^\n]*/gms, "").replaceAll(/\$\{[^}]*\}/g, "x");
+  return [...new Set(code.match(/(?<=["`])aether [^"`]+/g))];
+}
+
+it("every remedy of a finding has a button, a page, or a reason to have neither", () => {
+  const others = {
+    "the finding brings its request": /^aether (?:agent abandon|backup create|fence start|fence unlock|machine approve)/,
+    "it only shows something": / (?:check|disk|list|logs|show|status|--help)(?: |$)|^aether network$/,
+    "it answers a defect in Aether's own check": /^aether alert rule set x --off$/,
+  };
+  const isCovered = (command: string): boolean =>
+    (findIn(plannedCommands, command) ?? findIn(plainRequests, command) ?? findIn(pages, command) ?? findTerminalReason(command)) !== undefined ||
+    Object.values(others).some((pattern) => pattern.test(command));
+  const remedies = listRemedies();
+  expect(remedies.length).toBeGreaterThan(60);
+  expect(remedies.filter((command) => !isCovered(command)), "add these to page/text/remedies.ts").toEqual([]);
 });

@@ -91,6 +91,7 @@ describe("a session of the dashboard", () => {
     "POST /v1/certificate/renew",
     "POST /v1/image-tokens",
     "POST /v1/operators",
+    "POST /v1/host-keys/{name}/accept",
     "PUT /v1/oidc",
     "POST /v1/rotation",
     "PUT /v1/member/bundle",

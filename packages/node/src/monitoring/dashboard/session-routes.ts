@@ -27,8 +27,12 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   applications: ["deploy", "scale", "revert", "remove"],
   artifacts: ["upload", "append", "remove"],
   backups: ["trigger", "push", "plan", "restore"],
+  // The log's time goes back only to the members' own clock, whatever the request says.
+  cluster: ["repairTime"],
   dashboard: ["revoke"],
   deployments: ["promote", "pause", "resume", "rollback", "complete"],
+  // A fleet file, which a session may apply, declares entrances too.
+  entrances: ["open"],
   fences: ["request", "confirm", "cancel", "unlock"],
   files: ["plan"],
   generation: ["settle"],
@@ -37,7 +41,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   logins: ["revoke"],
   machines: ["approve"],
   migrations: ["start"],
-  nodes: ["drain", "undrain"],
+  nodes: ["drain", "undrain", "retry"],
   operations: ["approve", "pause", "resume", "cancel"],
   operators: ["revoke"],
   plans: ["make", "apply"],
@@ -54,7 +58,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   vmSnapshots: ["take", "remove", "revert", "clone"],
   volumeBackups: ["request", "cancel"],
   volumeMigrations: ["start"],
-  workloads: ["declare", "start", "stop", "restart", "recover", "remove", "move", "growVolume", "promoteVolume", "deleteVolume"],
+  workloads: ["declare", "start", "stop", "restart", "recover", "remove", "move", "growVolume", "promoteVolume", "deleteVolume", "chooseVolumeNode", "resyncVolumeCopy"],
 };
 
 /** Of a viewer's websockets only logs are allowed: the others carry commands or further connections. */
