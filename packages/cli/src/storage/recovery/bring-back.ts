@@ -1,11 +1,9 @@
-/** Brings lost volumes back, after the loss of a node or of a whole cluster. A volume that fails holds up no other. */
+/** Brings lost volumes back, after the loss of a node or of a whole cluster. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import {
-  findOpenRestore,
   isUnplaceable,
-  orderRecoveries,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -17,51 +15,29 @@ import { awaitPromotion } from "../volume/promote.ts";
 import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readOutages } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
+import { bringVolumesBack, type NotBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
 
-export interface NotBack extends LooseEnd {
-  readonly volume: string;
-}
+export type { NotBack };
 
-/** `isLost` is asked again before each restore: a volume that has come back since the plan may have new writes. */
-export async function bringBack(
-  session: Session,
-  plan: readonly VolumeRecovery[],
-  isLost: (volume: string) => Promise<boolean>,
-): Promise<readonly NotBack[]> {
-  const notBack: NotBack[] = [];
-  for (const { volume, name, source } of orderRecoveries(plan)) {
-    try {
-      if (source.kind === "replica") await promote(session, volume, source.node);
-      if (source.kind === "backup" && (await isLost(volume))) await restore(session, volume, source.backup);
-      if (source.kind === "none") notBack.push({ volume, what: `${name}: ${source.why}`, command: source.command });
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      notBack.push({
-        volume,
-        what: `${name}: ${error.message}`,
-        command: source.kind === "replica" ? `aether volume promote ${volume}` : `aether volume restore ${volume}`,
-      });
-    }
-  }
-  return notBack;
-}
-
-async function promote(session: Session, id: string, node: string): Promise<void> {
-  const { api } = session;
-  const { node: from, replication } = await requireVolume(api, id);
-  if (from === node) return;
-  // The person has accepted this copy. The estimate of what it lacks has grown since, until the fence.
-  const body = { maxLossMs: Number.MAX_SAFE_INTEGER };
-  if (replication?.promoting !== true) await clientOf(api).workloads.promoteVolume(id, once({ body }));
-  await awaitPromotion(session, id, from, node);
-}
-
-async function restore(session: Session, volume: string, backup: string): Promise<void> {
+export function bringBack(session: Session, plan: readonly VolumeRecovery[], isLost: RecoveryClient["isLost"]): Promise<readonly NotBack[]> {
   const { api, shell } = session;
-  const open = findOpenRestore(await readCatalog(api, volume));
-  const id = open?.id ?? (await requestJob(api, volume, { kind: "restore", from: volume, backup }));
-  const { outcome } = await awaitJob(session, id);
-  shell.err(formatRestoredSecrets([outcome]));
+  const client: RecoveryClient = {
+    readVolume: (volume) => requireVolume(api, volume),
+    readCatalog: (volume) => readCatalog(api, volume),
+    isLost,
+    requestPromotion: (volume, body) => clientOf(api).workloads.promoteVolume(volume, once({ body })),
+    awaitPromotion: (volume, from, to) => awaitPromotion(session, volume, from, to),
+    requestJob: (volume, task) => requestJob(api, volume, task),
+    async awaitRestore(job) {
+      const { outcome } = await awaitJob(session, job);
+      shell.err(formatRestoredSecrets([outcome]));
+    },
+    describeFailure(error) {
+      if (error instanceof Failure) return error.message;
+      throw error;
+    },
+  };
+  return bringVolumesBack(client, plan);
 }
 
 /** A job that no node can take would wait for ever, and is cancelled. */

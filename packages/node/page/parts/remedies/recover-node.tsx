@@ -3,12 +3,10 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
 import {
-  findOpenRestore,
   formatRecovery,
   hasReadyPeerBesides,
   isLostWith,
   isUnplaceable,
-  orderRecoveries,
   planRecovery,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
@@ -21,6 +19,7 @@ import type { Running } from "../action.tsx";
 import { TypedName } from "../guards.tsx";
 import { PlanLines, PlannedAction } from "../planned-action.tsx";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { bringVolumesBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
 
 export const RecoverNode = ({ node }: { readonly node: string }) => (
   <PlannedAction
@@ -73,42 +72,36 @@ async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
 async function recover(node: string, plan: readonly VolumeRecovery[], { report }: Running): Promise<void> {
   const fence = await call<FenceShown>(apiPaths.fences.get(node));
   if (fence.state !== "proven") await post(apiPaths.fences.confirm(node), { because: "its host is dead" });
-  const notBack: string[] = [];
-  for (const { volume, name, source } of orderRecoveries(plan)) {
-    const reportWait = (why: string): void => report({ text: `${name}: ${why}. Keep this tab open.` });
-    try {
-      // A volume that has come back since the plan may have new writes.
-      if ((await readVolume(volume)).node !== node) continue;
-      await refuseReturnedNode(node);
-      if (source.kind === "replica") await promote(volume, source.node, reportWait);
-      if (source.kind === "backup") await restore(volume, source.backup, reportWait);
-      if (source.kind === "none") notBack.push(`${name}: ${source.why} (${source.command})`);
-    } catch (error) {
-      notBack.push(`${name}: ${problemOf(error).message}`);
-    }
-  }
+  const reportWait = (why: string): void => report({ text: `${why}. Keep this tab open.` });
+  const client: RecoveryClient = {
+    readVolume,
+    readCatalog,
+    isLost: (volume) => isStillLost(node, volume),
+    requestPromotion: (volume, body) => post(apiPaths.workloads.promoteVolume(volume), body),
+    awaitPromotion: (volume, _from, to) => awaitPromotion(volume, to, reportWait),
+    requestJob: async (volume, task) => (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), { task })).answer.job,
+    awaitRestore: (job) => awaitRestore(job, (why) => reportWait(`${job}: ${why}`)),
+    describeFailure: (error) => problemOf(error).message,
+  };
+  const notBack = (await bringVolumesBack(client, plan)).map(({ what, command }) => `${what} (${command})`);
   if (notBack.length > 0) throw failure(`not all data is back: ${notBack.join("; ")}`, "see the pages of those volumes");
 }
 
 /** The consent was for a dead node. One that has returned may have data that is newer than the backup. */
-async function refuseReturnedNode(node: string): Promise<void> {
+async function isStillLost(node: string, volume: string): Promise<boolean> {
+  if ((await readVolume(volume)).node !== node) return false;
   const { contact, state } = await call<FenceShown>(apiPaths.fences.get(node));
   if (contact === "reachable" && state !== "proven") throw failure(`${node} answers, so its data is left as it is`, "");
+  return true;
 }
 
-async function promote(id: string, to: string, reportWait: (why: string) => void): Promise<void> {
-  const isPromoting = async (): Promise<boolean> => (await readVolume(id)).replication?.promoting === true;
-  // The person has accepted this copy. The estimate of what it lacks has grown since, until the fence.
-  if (!(await isPromoting())) await post(apiPaths.workloads.promoteVolume(id), { maxLossMs: Number.MAX_SAFE_INTEGER });
-  reportWait(`${to} unpacks and verifies its copy`);
-  while (await isPromoting()) await pause();
+async function awaitPromotion(id: string, to: string, reportWait: (why: string) => void): Promise<void> {
+  reportWait(`${to} unpacks and verifies its copy of ${id}`);
+  while ((await readVolume(id)).replication?.promoting === true) await pause();
   if ((await readVolume(id)).node !== to) throw failure(`${to} could not use its copy`, "");
 }
 
-async function restore(volume: string, backup: string, reportWait: (why: string) => void): Promise<void> {
-  const open = findOpenRestore(await readCatalog(volume));
-  const body = { task: { kind: "restore", from: volume, backup } };
-  const id = open?.id ?? (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), body)).answer.job;
+async function awaitRestore(id: string, reportWait: (why: string) => void): Promise<void> {
   const since = performance.now();
   for (; ; await pause()) {
     const job = await call<JobShown>(apiPaths.volumeBackups.job(id));
