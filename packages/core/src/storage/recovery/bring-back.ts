@@ -11,7 +11,7 @@ import { findOpenRestore, orderRecoveries, type VolumeRecovery } from "./plan.ts
 export interface RecoveryClient {
   readVolume(volume: string): Promise<VolumeShown>;
   readCatalog(volume: string): Promise<CatalogShown>;
-  /** Asked again before each restore: a volume that has come back since the plan may have new writes. */
+  /** Asked again before each promotion and restore: a volume that has come back since the plan may have new writes. */
   isLost(volume: string): Promise<boolean>;
   requestPromotion(volume: string, body: { readonly maxLossMs: number }): Promise<unknown>;
   awaitPromotion(volume: string, from: string, to: string): Promise<void>;
@@ -32,7 +32,7 @@ export async function bringVolumesBack(client: RecoveryClient, plan: readonly Vo
   const notBack: NotBack[] = [];
   for (const { volume, name, source } of orderRecoveries(plan)) {
     try {
-      if (source.kind === "replica") await promote(client, volume, source.node);
+      if (source.kind === "replica" && (await client.isLost(volume))) await promote(client, volume, source.node);
       if (source.kind === "backup" && (await client.isLost(volume))) await restore(client, volume, source.backup);
       if (source.kind === "none") notBack.push({ volume, what: `${name}: ${source.why}`, command: source.command });
     } catch (error) {
