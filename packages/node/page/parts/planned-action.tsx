@@ -11,7 +11,8 @@ interface Planning<Plan> {
   readonly children: (plan: Plan) => ComponentChildren;
 }
 
-interface Props<Plan> extends Planning<Plan>, Pick<ActionProps, "label" | "question" | "command" | "path" | "method" | "kind" | "done"> {
+interface Props<Plan>
+  extends Planning<Plan>, Pick<ActionProps, "label" | "question" | "command" | "path" | "method" | "kind" | "done"> {
   readonly apply: (plan: Plan, running: Running) => Promise<unknown>;
 }
 

@@ -47,7 +47,11 @@ export const plainRequests: Readonly<Record<string, PlainRequest>> = {
     body: ({ flags }) => ({ force: flags.has("force") }),
     flags: ["force"],
   },
-  "cluster repair-time": { label: "Set the time back", path: () => apiPaths.cluster.repairTime, body: () => ({ clock: Date.now() }) },
+  "cluster repair-time": {
+    label: "Set the time back",
+    path: () => apiPaths.cluster.repairTime,
+    body: () => ({ clock: Date.now() }),
+  },
   "fence cancel": { ...byId("Cancel the fence", apiPaths.fences.cancel), flags: ["reason"] },
   "fence confirm": { ...byId("Confirm that it is off", apiPaths.fences.confirm), flags: ["reason"] },
   "git resume": byId("Resume", apiPaths.git.resume),
@@ -81,7 +85,8 @@ export const plannedCommands = {
 
 /** Why a command that changes something has no button. */
 const terminalReasons = {
-  "it needs the files or logins on your computer": /^aether (?:backup drill|cluster (?:apply|recover|start|upgrade)|deploy|node replace|run)\b/,
+  "it needs the files or logins on your computer":
+    /^aether (?:backup drill|cluster (?:apply|recover|start|upgrade)|deploy|node replace|run)\b/,
   "a browser's session may not change whom the cluster trusts": /^aether node (?:accept-host-key|revoke) /,
   "a browser's session may not change the systems or disks of hosts":
     /^aether (?:machine (?:inspect|install|reinstall|release|rescue|retire|test)|rollout rollback|site replicate) /,

@@ -17,7 +17,10 @@ export async function warnOfFindings(api: Api, shell: Shell, isMeant: (finding: 
     const meant = findings.filter(isMeant);
     const lines = meant
       .slice(0, shownMax)
-      .flatMap(({ summary, remedies }) => [`warning: ${summary}`, ...remedies.map(({ when, command }) => `  ${when}: ${command}`)]);
+      .flatMap(({ summary, remedies }) => [
+        `warning: ${summary}`,
+        ...remedies.map(({ when, command }) => `  ${when}: ${command}`),
+      ]);
     if (meant.length > shownMax) lines.push(`and ${meant.length - shownMax} more; see: aether alert list`);
     for (const line of lines) shell.err(`${printable(line)}\n`);
   } catch (error) {

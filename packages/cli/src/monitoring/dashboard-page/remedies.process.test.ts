@@ -167,7 +167,9 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     await press("What to do", "Open the entrance");
     const port = await freePort();
     await dialog().getByLabel("HTTP port").fill(String(port));
-    await dialog().getByLabel("HTTPS port").fill(String(await freePort()));
+    await dialog()
+      .getByLabel("HTTPS port")
+      .fill(String(await freePort()));
     expect.soft(await tab.barriers()).toEqual([]);
     await tab.confirm("Open the entrance");
     await expect.poll(() => visit(`http://127.0.0.1:${port}`), patiently).toBe("rows: /saved");

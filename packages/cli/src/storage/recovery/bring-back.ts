@@ -2,10 +2,7 @@
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
-import {
-  isUnplaceable,
-  type VolumeRecovery,
-} from "@aether/core/internal/storage/recovery/plan";
+import { isUnplaceable, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -19,7 +16,11 @@ import { bringVolumesBack, type NotBack, type RecoveryClient } from "@aether/cor
 
 export type { NotBack };
 
-export function bringBack(session: Session, plan: readonly VolumeRecovery[], isLost: RecoveryClient["isLost"]): Promise<readonly NotBack[]> {
+export function bringBack(
+  session: Session,
+  plan: readonly VolumeRecovery[],
+  isLost: RecoveryClient["isLost"],
+): Promise<readonly NotBack[]> {
   const { api, shell } = session;
   const client: RecoveryClient = {
     readVolume: (volume) => requireVolume(api, volume),

@@ -22,4 +22,3 @@ export const run: Run = (call, shell) =>
     printResult(call, shell, { id, node, index }, `${id} goes on with the data on ${node}${aside}`);
     return exit.done;
   });
-

@@ -59,7 +59,11 @@ export const run: Run = (call, shell) =>
     );
     printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
     if (backup !== null) shell.err(warningsOf(backup));
-    await warnOfFindings(api, shell, ({ thing, effect }) => thing?.id === id && nounsByKind.volume.includes(thing.noun) && effect === "data");
+    await warnOfFindings(
+      api,
+      shell,
+      ({ thing, effect }) => thing?.id === id && nounsByKind.volume.includes(thing.noun) && effect === "data",
+    );
     return exit.done;
   });
 

@@ -41,7 +41,8 @@ export const evaluateStage = (
   { row }: Deployment,
   { stable, candidate }: { readonly stable: Traffic; readonly candidate: Traffic },
   now: number,
-): Judgement => evaluateCandidate(stable, candidate, { ...evaluationLimits(row, now), areVisitorsHidden: mayHideVisitors(world) });
+): Judgement =>
+  evaluateCandidate(stable, candidate, { ...evaluationLimits(row, now), areVisitorsHidden: mayHideVisitors(world) });
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {

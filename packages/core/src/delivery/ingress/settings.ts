@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { parseAddress } from "../../kernel/address.ts";
 import { between, listOf, matching, text } from "../../kernel/fields.ts";
 import { headerBytesRange, limitMsRange, trustedProxiesMax } from "./bounds.ts";
+import { hostDefaults } from "./defaults.ts";
 
 const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 
@@ -78,7 +79,7 @@ export const distrustsItsBalancer = ({ loadBalancers = [], trustedProxies = [] }
   loadBalancers.length > 0 && trustedProxies.length === 0;
 export const trustReason = "or allow lists would see the load balancer's address, and redirects to HTTPS would never end";
 
-export { defaultSettings } from "./defaults.ts";
+export const defaultSettings: EntranceSettings = hostDefaults;
 
 export const faultCharsMax = 500;
 

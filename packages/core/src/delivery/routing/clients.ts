@@ -31,7 +31,10 @@ function findAboveShare(counts: readonly number[], share: number): number | unde
  * The traffic without one group of clients, for each group that can be left out. It is empty if the entrances do not tell clients apart.
  * `beside` is more traffic of the same service, in which the other clients may be.
  */
-export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic): readonly (Traffic & { readonly leftOut: number })[] {
+export function withoutEachClient(
+  traffic: Traffic,
+  beside: Traffic = noTraffic,
+): readonly (Traffic & { readonly leftOut: number })[] {
   const all = addTraffic(traffic, beside).clients ?? [];
   const allRequests = all.reduce((sum, { requests }) => sum + requests, 0);
   return (traffic.clients ?? []).flatMap((client, group) => {
@@ -56,7 +59,12 @@ export function withoutEachClient(traffic: Traffic, beside: Traffic = noTraffic)
  * 3. So does a failure of most requests, at the front page and elsewhere: that client may be a balancer that nobody has declared.
  * 4. Otherwise the share must be reached without any one client.
  */
-export function failsForVisitors(traffic: Traffic, share: number, routePaths: readonly string[], areVisitorsHidden = false): boolean {
+export function failsForVisitors(
+  traffic: Traffic,
+  share: number,
+  routePaths: readonly string[],
+  areVisitorsHidden = false,
+): boolean {
   const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= share * requests;
   if (!fails(traffic)) return false;
   const { failedPaths = [] } = traffic;

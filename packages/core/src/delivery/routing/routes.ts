@@ -57,7 +57,10 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
           behind,
           addresses,
           ...(maintenance && { maintenance }),
-          ...findingsField(world, [[services.name, service], [routings.name, service]]),
+          ...findingsField(world, [
+            [services.name, service],
+            [routings.name, service],
+          ]),
           ...row.routing,
         };
       },

@@ -130,7 +130,8 @@ export class TrafficEvaluator extends RuleEvaluator {
   #breach(service: string, { routing }: RoutingRow, traffic: Traffic, clusterNow: number, route?: string): Breach | null {
     const { measure, warning = null, critical = null, band = 0 } = this.rule;
     const paths = routing.routes.filter(isHttp).map(({ path }) => path);
-    const value = measure === "errors" ? (100 * traffic.errors) / traffic.requests : provenLatencyMs(traffic, this.#areVisitorsHidden);
+    const value =
+      measure === "errors" ? (100 * traffic.errors) / traffic.requests : provenLatencyMs(traffic, this.#areVisitorsHidden);
     const reaches = (limit: number | null, level: number): boolean => {
       if (limit === null) return false;
       const lowered = this.loggedLevel(service) >= level ? limit - (band < limit ? band : limit / 2) : limit;

@@ -7,7 +7,16 @@ import { state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { isOffered } from "../../data/views.ts";
 import { withQuery, type Place } from "../../text/place.ts";
-import { findIn, findTerminalReason, pages, plainRequests, plannedCommands, type Call, type OfferedRemedy, type PlainRequest } from "../../text/remedies.ts";
+import {
+  findIn,
+  findTerminalReason,
+  pages,
+  plainRequests,
+  plannedCommands,
+  type Call,
+  type OfferedRemedy,
+  type PlainRequest,
+} from "../../text/remedies.ts";
 import { RemedyAction } from "./line.tsx";
 import { dialogs } from "./dialogs.tsx";
 

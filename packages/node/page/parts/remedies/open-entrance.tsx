@@ -1,6 +1,6 @@
 /** What `aether ingress open NODE` does. A browser cannot look for free ports, so the person can change them. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { defaultSettings, localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
+import { hostDefaults, localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { call, request } from "../../data/api.ts";
@@ -42,5 +42,5 @@ async function readSettings(node: string): Promise<EntranceSettings> {
   const own = entrances.find((entrance) => entrance.node === node);
   if (own !== undefined) return own.settings;
   const { provider } = await call<{ readonly provider: string }>(apiPaths.cluster.get);
-  return provider === "local" ? localSettingsBeside(entrances.map(({ settings }) => settings)) : defaultSettings;
+  return provider === "local" ? localSettingsBeside(entrances.map(({ settings }) => settings)) : hostDefaults;
 }

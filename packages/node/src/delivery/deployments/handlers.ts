@@ -20,9 +20,7 @@ export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
     const traffic = meter.advance(readings);
     return {
-      judgement: isEvidence(world, deployment, readings)
-        ? evaluateStage(world, deployment, traffic, d.clock())
-        : null,
+      judgement: isEvidence(world, deployment, readings) ? evaluateStage(world, deployment, traffic, d.clock()) : null,
     };
   }),
 ];

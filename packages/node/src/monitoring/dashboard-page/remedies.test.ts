@@ -50,9 +50,13 @@ it("an operator's session may send what the buttons send", () => {
 
 /** The commands in the code that makes findings, with `x` for each name. */
 function listRemedies(): readonly string[] {
-  const files = globSync(join(import.meta.dirname, "../../../../core/src/**/*.ts")).filter((file) => !/\.test\.|testing/.test(file));
+  const core = join(import.meta.dirname, "../../../../core/src");
+  const files = globSync(`${core}/**/*.ts`).filter((file) => !/\.test\.|testing/.test(file));
   const texts = files.map((file) => readFileSync(file, "utf8")).filter((text) => /kernel\/(?:condition|remedy)\.ts/.test(text));
-  const code = texts.join("\n").replaceAll(/\/\*\*.*?\*\/|^ *\/\/[^\n]*/gms, "").replaceAll(/\$\{[^}]*\}/g, "x");
+  const code = texts
+    .join("\n")
+    .replaceAll(/\/\*\*.*?\*\/|^ *\/\/[^\n]*/gms, "")
+    .replaceAll(/\$\{[^}]*\}/g, "x");
   return [...new Set(code.match(/(?<=["`])aether [^"`]+/g))];
 }
 
@@ -63,9 +67,14 @@ it("every remedy of a finding has a button, a page, or a reason to have neither"
     "it answers a defect in Aether's own check": /^aether alert rule set x --off$/,
   };
   const isCovered = (command: string): boolean =>
-    (findIn(plannedCommands, command) ?? findIn(plainRequests, command) ?? findIn(pages, command) ?? findTerminalReason(command)) !== undefined ||
-    Object.values(others).some((pattern) => pattern.test(command));
+    (findIn(plannedCommands, command) ??
+      findIn(plainRequests, command) ??
+      findIn(pages, command) ??
+      findTerminalReason(command)) !== undefined || Object.values(others).some((pattern) => pattern.test(command));
   const remedies = listRemedies();
   expect(remedies.length).toBeGreaterThan(60);
-  expect(remedies.filter((command) => !isCovered(command)), "add these to page/text/remedies.ts").toEqual([]);
+  expect(
+    remedies.filter((command) => !isCovered(command)),
+    "add these to page/text/remedies.ts",
+  ).toEqual([]);
 });

@@ -58,7 +58,20 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   vmSnapshots: ["take", "remove", "revert", "clone"],
   volumeBackups: ["request", "cancel"],
   volumeMigrations: ["start"],
-  workloads: ["declare", "start", "stop", "restart", "recover", "remove", "move", "growVolume", "promoteVolume", "deleteVolume", "chooseVolumeNode", "resyncVolumeCopy"],
+  workloads: [
+    "declare",
+    "start",
+    "stop",
+    "restart",
+    "recover",
+    "remove",
+    "move",
+    "growVolume",
+    "promoteVolume",
+    "deleteVolume",
+    "chooseVolumeNode",
+    "resyncVolumeCopy",
+  ],
 };
 
 /** Of a viewer's websockets only logs are allowed: the others carry commands or further connections. */

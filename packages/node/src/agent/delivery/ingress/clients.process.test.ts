@@ -69,7 +69,10 @@ describe.each(proxies)("%s behind a proxy in a private network", (proxy) => {
   ])("%s", async (_, trust, counted) => {
     const hold = new Hold();
     hold.rig = new Rig({ address: peer, httpPort: await freePort(), httpsPort: await freePort(), proxy, ...trust });
-    onTestFinished(() => hold.clear().finally(() => hold.rig.end()));
+    onTestFinished(async () => {
+      hold.clear();
+      await hold.rig.end();
+    });
     await hold.begin();
     for (const header of [`${bob}, ${alice}`, carol, "unknown"]) await hold.visit(header, "/", 1);
     const { clients = [] } = await hold.traffic();

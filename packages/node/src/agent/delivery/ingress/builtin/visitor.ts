@@ -78,7 +78,12 @@ export class Visitors {
       ...(isTrusted && Object.fromEntries(schemeHeaders.map((name) => [name, headers[name]?.toString()]))),
     };
     const countedAs = this.#trustedProxies === undefined ? findBehindPrivatePeer(peer, chain) : undefined;
-    return { proto, address: client, countedAs, headers: Object.entries(written).flatMap(([name, value]) => (value ? [name, value] : [])) };
+    return {
+      proto,
+      address: client,
+      countedAs,
+      headers: Object.entries(written).flatMap(([name, value]) => (value ? [name, value] : [])),
+    };
   }
 
   #trusts = (address: string): boolean =>
