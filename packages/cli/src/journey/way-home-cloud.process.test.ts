@@ -12,7 +12,7 @@ import { CloudStage } from "../testing/cloud-stage.ts";
 import { hetzner } from "../testing/cloud-vendors.ts";
 import { recoveryFileOf } from "./testing/checklist.ts";
 import { deployNotes, repositoryPassword } from "./testing/lost-cluster.ts";
-import { followFirstRemedies, itLeadsHome } from "./testing/way-home.ts";
+import { followFirstRemedies, itLeadsHome, itRepairsBackups, type Site } from "./testing/way-home.ts";
 
 /** The entrances listen on port 80, each at its machine's address of 127.0.0.0/8. */
 const canRun = process.getuid?.() === 0 && pathOf("restic") !== undefined;
@@ -54,13 +54,15 @@ describe.skipIf(!canRun)("in a cloud, first remedies lead to a served visitor", 
   beforeAll(() => openSite(), 600_000);
   afterAll(() => stage.dispose(), 120_000);
 
-  itLeadsHome(() => ({
+  const siteOf = (): Site => ({
     operator: stage.operator,
     visit,
     interrupt: switchOff,
     destroy: async (node) => stage.vendor.vanish(machineOf(node)),
     shell: async (_node, line) => execFileSync("sh", ["-c", line], { encoding: "utf8" }),
-  }));
+  });
+  itRepairsBackups(siteOf);
+  itLeadsHome(siteOf);
 });
 
 /** Returns the lines of `[backup]` that name taken.git, which has somebody's commit. Beside it is the empty backup.git. */

@@ -60,12 +60,6 @@ describe.skipIf(labObstacle() !== null)("on own hosts, first remedies lead to a 
     shell: async (node, line) => lab.on(await hostOf(node), line),
   });
   itLeadsHome(siteOf);
-
-  it("from a wrong change that has closed every entrance", async () => {
-    const { entrances } = await operator.json<{ entrances: { node: string }[] }>("ingress", "list");
-    for (const { node } of entrances) await operator.succeed("ingress", "close", node, "--detach");
-    expect(await followFirstRemedies(siteOf())).toMatch(/^aether ingress open/);
-  });
 });
 
 // It needs the spare host too, and so has a lab of its own.

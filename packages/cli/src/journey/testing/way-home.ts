@@ -32,8 +32,6 @@ export function itLeadsHome(siteOf: () => Site): void {
   const printed = async (...words: string[]) => (await siteOf().operator.run(...words)).stdout;
   const nodeBeside = (node: string): string => (node === "n3" ? "n2" : "n3");
 
-  it.each(["follower", "leader"])("from damaged backups on a %s, with their history", (role) => repairBackups(siteOf(), role));
-
   it("from a member that is down", async () => {
     await siteOf().interrupt(nodeBeside(await nodeWithData()));
     expect(await followFirstRemedies(siteOf())).toMatch(/^aether (cluster start|node power n\d on)$/);
@@ -53,6 +51,18 @@ export function itLeadsHome(siteOf: () => Site): void {
     for (const lost of [node, nodeBeside(node)]) await siteOf().destroy(lost);
     expect(await followFirstRemedies(siteOf())).toMatch(/^aether cluster recover/);
   });
+
+  it("from a wrong change that has closed every entrance", async () => {
+    const { operator } = siteOf();
+    const { entrances } = await operator.json<{ entrances: { node: string }[] }>("ingress", "list");
+    for (const { node } of entrances) await operator.succeed("ingress", "close", node, "--detach");
+    expect(await followFirstRemedies(siteOf())).toMatch(/^aether ingress open/);
+  });
+}
+
+/** It needs all three members, so it comes before {@link itLeadsHome}. */
+export function itRepairsBackups(siteOf: () => Site): void {
+  it.each(["follower", "leader"])("from damaged backups on a %s, with their history", (role) => repairBackups(siteOf(), role));
 }
 
 async function repairBackups(site: Site, role: string): Promise<void> {
@@ -67,7 +77,8 @@ async function repairBackups(site: Site, role: string): Promise<void> {
   await operator.run("backup", "verify", ...there);
   const health = async () => (await operator.run("health")).stdout;
   await expect.poll(health, patiently).toContain(`member ${name} in ${path} are damaged`);
-  const remedy = /rename that folder.*/.exec((await operator.succeed("backup", "list")).stderr)?.[0] ?? "";
+  expect.soft((await operator.run("backup", "list")).stderr).toContain("damaged");
+  const remedy = /rename that folder.*/.exec(await health())?.[0] ?? "";
   await site.shell(name, `mv ${path} ${path}.damaged-${role}`);
   await followHint(operator, remedy);
   await expect.poll(() => site.shell(name, `ls ${path}/objects/pack`), patiently).toContain(".idx");

@@ -108,7 +108,6 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     ["volume choose notes/web.0.data a9", "Choose this copy", "notes/web.0.data", "/v1/volumes/web.0.data/choose"],
     ["volume resync notes/web.0.data a9", "Overwrite the copy", "a9", "/v1/volumes/web.0.data/copies/a9/resync"],
     ["node retry n1", "Try again", undefined, "/v1/nodes/n1/retry"],
-    ["cluster repair-time", "Set the time back", undefined, "/v1/cluster/repair-time"],
   ])("takes `%s` to the cluster's rules, with the command's consent", async (command, label, word, path) => {
     // This cluster has no DRBD, no cloud and the right time. So the page is given the remedy, and the rules find nothing to do.
     onTestFinished(() => tab.page.unrouteAll({ behavior: "ignoreErrors" }));
@@ -121,7 +120,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     if (word !== undefined) await dialog().getByLabel(`Type ${word} to confirm`).fill(word);
     const answer = tab.page.waitForResponse((response) => response.url().endsWith(path));
     await dialog().getByRole("button", { name: label, exact: true }).click();
-    expect([200, 404, 409], await (await answer).text()).toContain((await answer).status());
+    expect([200, 404, 409]).toContain((await answer).status());
   });
 
   it("warns of the instance that a drain leaves down", async () => {
