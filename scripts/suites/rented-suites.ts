@@ -12,6 +12,15 @@ export const rentedSuites: readonly Suite[] = [
     covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],
   },
   {
+    name: "failover",
+    about: "a database leaves a rented server that is cut off, frozen or dead, by itself",
+    // Beside other clusters a healthy node may lose its lease.
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/failover.process.test.ts"],
+    covers: domains("fencing", "storage"),
+  },
+  {
     name: "rented-compose",
     about: "three Compose projects under podman and under Docker, through an update, a reboot and a restore",
     // It runs two clusters at once, and each starts ten containers.

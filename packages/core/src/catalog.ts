@@ -100,6 +100,7 @@ const entries = [
   ["AgentForgotten", { noun: "agent", times: [] }],
   ["AgentSuspected", { noun: "agent", times: [] }],
   ["AgentLost", { noun: "agent", times: [] }],
+  ["AgentFailoverAllowed", { noun: "agent", times: [] }],
   ["AgentReturned", { noun: "agent", times: [] }],
   ["HostFixOrdered", { noun: "agent", times: [] }],
   ["GenerationBegun", { noun: "generation", times: [] }],

@@ -13,6 +13,7 @@ import { Outages } from "./profiles/outages/outages.ts";
 import { WrongClocks } from "./profiles/cluster/clocks/wrong-clocks.ts";
 import { Workloads } from "./profiles/workloads/workloads.ts";
 import { Replication } from "./profiles/replication/replication.ts";
+import { Replicas } from "./profiles/failover/replicas.ts";
 
 export type Domains = ReturnType<typeof makeDomains>;
 
@@ -29,7 +30,8 @@ export function makeDomains(cluster: Cluster) {
   const migrations = workloads && plan.migrations && new Migrations(workloads, plan.migrations);
   const flips = workloads && plan.flips && new Flips(workloads, plan.flips);
   const replication = workloads && plan.replication && new Replication(workloads, plan.replication);
-  const innerWorkOf = (replication ?? flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
+  const replicas = workloads && plan.profile === "failovers" ? new Replicas(workloads) : undefined;
+  const innerWorkOf = (replicas ?? replication ?? flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
   const privateNetwork =
     workloads && innerWorkOf && plan.privateNetwork && new PrivateNetwork(workloads, plan.privateNetwork, innerWorkOf);
   const workOf = privateNetwork?.workOf ?? innerWorkOf;
@@ -50,6 +52,7 @@ export function makeDomains(cluster: Cluster) {
     flips,
     replication,
     privateNetwork,
+    replicas,
   };
 }
 

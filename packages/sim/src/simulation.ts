@@ -31,6 +31,7 @@ import { RehearsedLoss } from "./profiles/rehearsal/rehearsal.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan/plan.ts";
 import type { RunReport } from "./run-report.ts";
+import { Failover } from "./profiles/failover/failover.ts";
 
 /** Virtual time that the parts of a run may take, in milliseconds. */
 const limits = {
@@ -87,7 +88,7 @@ class Simulation {
   async run(): Promise<void> {
     const { plan, world } = this.cluster;
     await this.#form();
-    if (plan.profile === "rehearsals") return this.#rehearse();
+    if (plan.profile === "rehearsals" || plan.profile === "failovers") return this.#rehearse();
     for (let i = 1; i <= plan.clients; i++) this.#clients.push(new Client(this.cluster, i));
     for (let i = 1; i <= plan.restorers; i++) this.#restorers.push(new Restorer(this.cluster, i, this.#backups));
     for (const load of [...this.#clients, ...this.#restorers]) load.start();
@@ -152,9 +153,9 @@ class Simulation {
     throw new Violation(rule, `not within ${limitMs} ms: ${state()}`);
   }
 
-  /** Such a run ends with its dead nodes, so it has none of the phases in which all come back. */
+  /** Such a run has one loss as its only fault, so it has none of the other phases. */
   async #rehearse(): Promise<void> {
-    const { agents, workloads } = this.#domains;
+    const { agents, workloads, replicas } = this.#domains;
     const { world } = this.cluster;
     const pass = (ms: number): Promise<boolean> => {
       const until = world.now + ms;
@@ -162,7 +163,9 @@ class Simulation {
       return this.#pass(until, () => world.now >= until);
     };
     agents?.start();
-    if (workloads !== undefined) await new RehearsedLoss(workloads, pass).run();
+    replicas?.start();
+    if (workloads === undefined) return;
+    await (replicas === undefined ? new RehearsedLoss(workloads, pass).run() : new Failover(workloads, replicas).run(pass));
   }
 
   async #form(): Promise<void> {

@@ -15,7 +15,8 @@ import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
                        [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
-                        --rollouts | --migrations | --replication | --flips | --network | --clocks | --outages | --everything]
+                        --rollouts | --migrations | --replication | --flips | --network | --rehearsals | --failovers |
+                        --clocks | --outages | --everything]
                        [--short] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
@@ -33,6 +34,8 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
   --flips        only runs in which two hosts flip the mode of their bond
   --clocks       only runs in which members' clocks are wrong by up to a year
   --network      only runs in which tenants' workloads talk through the private network
+  --rehearsals   only runs that rehearse a loss, and compare it with the real one
+  --failovers    only runs in which a workload fails over without a fence
   --outages      only runs in which the members are away for minutes
   --everything   only runs with outages, workloads, fences, alerts, machines, backups and restores at once
   --short        with --everything: a small fleet and about a minute of faults

@@ -220,6 +220,7 @@ export const featureTable = {
   preflights: { level: 8, agents: true, title: "CORS preflights on routes with a password" },
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },
+  failover: { level: 8, agents: true, title: "automatic failovers" },
   rehearsals: { level: 8, title: "rehearsals of the loss of nodes" },
   commandRoles: { level: 8, agents: true, title: "roles that a command checks" },
   singlePeers: { level: 8, agents: true, title: "references to one peer" },

@@ -73,7 +73,7 @@ export class Cluster {
   onRuns: (parts: StartParts, running: Running, liveness: Liveness) => void = () => undefined;
   askAgents: (asker: Pick<StartParts, "node">, question: Question) => Promise<readonly Reply[]> = () => Promise.resolve([]);
   /** In runs with alerts. */
-  alertsOf: (parts: StartParts, running: Running) => readonly NodeController[] = () => [];
+  controllersOf: (parts: StartParts, running: Running) => readonly NodeController[] = () => [];
   /** In runs with workloads. */
   switchesOf: ((process: Process) => OpenFenceDevice) | undefined;
   /** Sees every member that begins to lead. */

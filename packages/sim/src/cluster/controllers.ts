@@ -1,7 +1,7 @@
 /**
  * Starts the `controllers` of all the daemon's modules on a simulated node. No module's `start` is called, since those open real files
  * and sockets. That leaves out the controllers of artifacts, secrets, volume replicas, service addresses, feeds, certificates, scaling,
- * OTLP and chassis. Those of alerts and endpoints are added with simulated ports, in the runs that need them.
+ * OTLP and chassis. Those of alerts, endpoints and replicas are added with simulated ports, in the runs that need them.
  */
 import { asError } from "@aether/core/internal/kernel/text/error-text";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
@@ -24,7 +24,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   const { store, driver, endpoint } = running;
   const isPaced =
     cluster.plan.short === true ||
-    ["rollouts", "migrations", "replication", "flips", "network", "rehearsals"].includes(cluster.plan.profile);
+    ["rollouts", "migrations", "replication", "flips", "network", "rehearsals", "failovers"].includes(cluster.plan.profile);
   const line = (text: string): void => {
     const told = /^\S+ \w+ ((?:membership |fleet|backup).*)/.exec(text)?.[1];
     if (told !== undefined) world.record(node.name, told);
@@ -56,7 +56,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   const askAgents: EndpointPorts["askAgents"] = (question) => cluster.askAgents(parts, question);
   const endpoints =
     cluster.plan.outages === undefined ? [] : [endpointController({ askAgents, timers: clock, log: options.log })];
-  const added = [...cluster.alertsOf(parts, running), ...endpoints];
+  const added = [...cluster.controllersOf(parts, running), ...endpoints];
   const ports: ControllerPorts = {
     openSwitch: async (name, level, signal) =>
       level.type === "provider" && store.world.get(cloudInstances, name) !== undefined

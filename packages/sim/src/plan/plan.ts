@@ -46,6 +46,7 @@ type AgentProfile =
   | "flips"
   | "network"
   | "rehearsals"
+  | "failovers"
   | "outages"
   | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "clocks" | AgentProfile | "none";
@@ -178,6 +179,7 @@ export function drawPlan(options: RunOptions): Plan {
     const without = [...notWithClocks, ...(options.without ?? [])];
     return withClocks(drawPlan({ seed, without, agents: false }), options.forMs, off);
   }
+  if (options.failovers === true) return { ...drawPlan({ seed, rehearsals: true }), profile: "failovers" };
   if (options.rehearsals === true) return withRehearsal(drawPlan({ seed, fences: true, without: faultKinds }));
   const outages = () => withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
   if (options.everything === true && options.short === true) return shortened(withEverything(outages(), off));

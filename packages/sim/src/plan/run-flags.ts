@@ -12,6 +12,7 @@ const profiles = [
   "flips",
   "network",
   "rehearsals",
+  "failovers",
   "clocks",
   "outages",
   "everything",

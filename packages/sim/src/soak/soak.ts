@@ -36,6 +36,8 @@ const profiles = [
   "replication",
   "flips",
   "network",
+  "rehearsals",
+  "failovers",
   "clocks",
   "machines",
   "alerts",
@@ -46,10 +48,7 @@ const profiles = [
 ] as const;
 
 /** The options of one seed's run. If several profiles are asked for, the first in `profiles` wins. */
-export function chooseRunOptions(
-  seed: number,
-  options: Pick<SoakOptions, "mixed" | "short" | (typeof profiles)[number]>,
-): RunOptions {
+export function chooseRunOptions(seed: number, options: RunFlags): RunOptions {
   const profile = profiles.find((name) => options[name] === true);
   if (profile === undefined) return { seed, mixed: options.mixed ?? false };
   return { seed, [profile]: true, ...(options.short === true && { short: true }) };

@@ -111,11 +111,12 @@ function replicationFacts(
   catalog: CatalogShown | null,
 ): Record<string, string> {
   const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
+  const occasion = replication.failover ? "when its node is lost" : "after a fence";
   return {
     replica: `${node ?? "none"}, ${everyMs === null ? "no longer copied" : `copied every ${spanText(everyMs)}`}`,
     "last copy": asOf === null ? "none" : `${momentText(asOf)}, ${bytesText(bytes ?? 0)}`,
     "may lose": mayLoseFact(lossMs, catalog),
-    promotion: `after a fence, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
+    promotion: `${occasion}, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
     problem: fault ?? "",
     next: promotable && !promoting ? `aether volume promote ${id}` : "",
   };

@@ -74,7 +74,7 @@ const overdueText = ", overdue: the run before has not ended";
 function cutOffText({ name, spec, instances }: WorkloadShown): string {
   const isBound = spec.template.stay === true || spec.type === "daemon" || isTiedToNode(spec.template);
   const texts = {
-    stop: "stops with its node's lease",
+    stop: `stops with its node's lease${spec.template.failoverMs === undefined ? "" : ", and fails over"}`,
     run: isBound ? "runs on" : "runs on, and moves only when a fence device or a person has proven its node off",
   };
   const groups = Map.groupBy(instances, ({ whenCutOff: now, whenCutOffAfterRestart: next }) =>

@@ -156,6 +156,8 @@ export const AgentForgotten = defineEvent({ ...first, type: "AgentForgotten", fi
 export const AgentSuspected = defineEvent({ ...first, type: "AgentSuspected", fields: {} });
 /** It holds no lease, and gets none before it has returned. */
 export const AgentLost = defineEvent({ ...first, type: "AgentLost", fields: {} });
+/** Until it returns, its work with `failover` may start elsewhere without a proven fence. */
+export const AgentFailoverAllowed = defineEvent({ v: 1, level: 8, type: "AgentFailoverAllowed", fields: {} });
 export const AgentReturned = defineEvent({ ...first, type: "AgentReturned", fields: {} });
 
 /** `target` is a package, a file, or a service in words. */
@@ -183,6 +185,7 @@ export const agentEvents = [
   AgentForgotten,
   AgentSuspected,
   AgentLost,
+  AgentFailoverAllowed,
   AgentReturned,
   HostFixOrdered,
 ];

@@ -42,6 +42,8 @@ export interface AgentRow {
   readonly contact: Contact;
   /** Index of the entry that last recorded a change of contact. */
   readonly contactIndex: number;
+  /** Index of the entry that last allowed a failover from it. Level 8. */
+  readonly failoverIndex?: number;
   readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
   /** While another boot or host may still hold the lease of this name: index of the entry with which it lost the name. */
   readonly handover: number | null;
@@ -239,6 +241,8 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
     case "AgentLost":
     case "AgentReturned":
       return { ...row, contact: contactAfter[event.type], contactIndex: context.index };
+    case "AgentFailoverAllowed":
+      return { ...row, failoverIndex: context.index };
     case "AgentForgotten":
       return undefined;
   }

@@ -10,6 +10,7 @@ import { readWorkload, type ParsedService, type Shared } from "./service.ts";
 import { laid } from "./stages.ts";
 import { readTable, type Table } from "./tables.ts";
 import { withMounts, type VolumeMount } from "./volumes.ts";
+import { withFailover } from "./failover.ts";
 
 export interface ParsedJob {
   readonly name: string;
@@ -48,7 +49,7 @@ function readJob(reader: WorkloadReader, written: Table, path: Path, shared: Sha
   if (type !== "job") reader.fault([...path, "type"], "an entry of [[jobs]] is a job", "leave type out");
   const environment = laid(shared.environment, table["environment"]);
   const filled = { ...table, type: "job", ...(environment !== undefined && { environment }) };
-  const workload = readWorkload(reader, filled, path, shared.around);
+  const workload = readWorkload(reader, withFailover(filled, shared.failoverMs), path, shared.around);
   return {
     name,
     ...(renamedFrom !== undefined && { renamedFrom }),

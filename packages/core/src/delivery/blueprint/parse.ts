@@ -106,7 +106,7 @@ function readBlueprint(
     reader.fault([key], `${key} belongs to a service`, "move it below [[services]]; or run this file with: aether run FILE");
   const top = Object.fromEntries(Object.entries(tree).filter(([key]) => !strays.includes(key)));
   const keys = readTable(reader, top, applicationKeys, [], others);
-  const { name = "", version, tenant } = keys;
+  const { name = "", version, tenant, failover: failoverMs } = keys;
   const { around, written = name } = names;
   const tables = readList(reader, tree["services"], ["services"], "[[services]]", servicesMax);
   if (tables.length === 0 && !reader.faults.some(({ path }) => path[0] === "services"))
@@ -119,7 +119,7 @@ function readBlueprint(
   // A single service takes the application's name, if that is short enough. "service" stands in for a missing one, which has its own fault.
   const defaultName = tables.length === 1 && written.length <= 32 ? written || "service" : undefined;
   const scaling = readScaling(reader, tree["scaling"], ["scaling"]);
-  const shared = { around, version, deployment, scaling, strategy, defaultName, environment: tree["environment"] };
+  const shared = { around, version, deployment, scaling, strategy, defaultName, failoverMs, environment: tree["environment"] };
   const services = tables.map((table, at) =>
     readService(reader, table, ["services", at], { ...shared, isSlice: slices?.has(at) }),
   );

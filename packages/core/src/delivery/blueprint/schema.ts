@@ -27,6 +27,7 @@ import {
   PasswordSecret,
   PortName,
 } from "../routing/spec.ts";
+import { topKeys } from "../../workloads/file/schema.ts";
 
 const weekMs = 7 * 86_400_000;
 const time = (minMs: number) => is.duration(minMs, weekMs);
@@ -65,6 +66,12 @@ export const applicationKeys = {
     "What `${env:app.name}` stands for in the paths of secrets, backup repositories, nodes' folders and standalone volumes.",
   ),
   tenant: key(is.name, '"shop"', "none", "Whose application it is."),
+  failover: key(
+    topKeys.failover,
+    '"5m"',
+    "none",
+    "The loss accepted for an [automatic failover](../guides/fencing/failover.md). A service or job may have its own, or `false`.",
+  ),
   stage: key(is.name, '"production"', "none", "The stage that is deployed without `--stage`."),
   generated_secrets: key(
     is.value(listOf(SecretPath, generatedSecretsMax), `a list of at most ${generatedSecretsMax} paths of secrets`),

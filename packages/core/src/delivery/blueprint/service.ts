@@ -20,6 +20,7 @@ import { laid } from "./stages.ts";
 import { buildRollout } from "./strategies.ts";
 import { checkRoutePorts, readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
 import { withMounts, type VolumeMount } from "./volumes.ts";
+import { withFailover } from "./failover.ts";
 
 export interface ParsedService {
   readonly name: string;
@@ -38,6 +39,7 @@ export interface Shared {
   readonly defaultName: string | undefined;
   readonly version: string | undefined;
   readonly environment: unknown;
+  readonly failoverMs?: number | undefined;
   readonly deployment: DeploymentTable;
   readonly scaling: ScalingTable | undefined;
   readonly strategy: Strategy | undefined;
@@ -83,7 +85,8 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, routes[0], shared), path, shared.around);
+  const filled = withDefaults(withFailover(ofWorkload, shared.failoverMs), hasRoutes, routes[0], shared);
+  const workload = readWorkload(reader, filled, path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
 
   const spec = toSpec(workload.file, {});

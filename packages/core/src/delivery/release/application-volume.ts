@@ -16,6 +16,12 @@ export function sharingFault(mounts: readonly Mount[]): { readonly message: stri
   const [first] = mounts;
   if (first === undefined) return null;
   const { name, mode, owner } = first.entry;
+  const dissenter = mounts.find(({ template }) => template.failoverMs !== first.template.failoverMs);
+  if (dissenter !== undefined)
+    return {
+      message: `${first.user} and ${dissenter.user} share ${name}, so they can only fail over together`,
+      hint: "give them the same failover",
+    };
   const other = mounts.find(({ entry }) => !isSameJson(declaredPart(entry), declaredPart(first.entry)));
   if (other !== undefined)
     return { message: `${first.user} and ${other.user} describe ${name} differently`, hint: "declare it once, in [[volumes]]" };

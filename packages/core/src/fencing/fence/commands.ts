@@ -41,3 +41,5 @@ export const RecordLeaseExpiry = defineCommand({
   fields: { step: Index, waitedMs: Index },
 });
 export const FailFenceLevel = defineCommand({ ...inStep, type: "FailFenceLevel" });
+/** The leader has known for `waitedMs` that the entry `lostIndex` has recorded the node as lost. */
+export const AllowFailover = defineCommand({ ...member, type: "AllowFailover", fields: { lostIndex: Index, waitedMs: Index } });

@@ -8,11 +8,12 @@ import { healingRules } from "./healing.ts";
 import { evolveFence, fences } from "./state.ts";
 import { stepRules } from "./steps.ts";
 import { replacementRule } from "./replacement.ts";
+import { failoverRule } from "./failover.ts";
 
 export const fence = defineNoun({
   ...fences,
   events: fenceEvents,
-  commands: [...fenceRules, ...stepRules, ...healingRules, replacementRule],
+  commands: [...fenceRules, ...stepRules, ...healingRules, replacementRule, failoverRule],
   evolve: evolveFence,
   routes: [fenceRoutes],
   conditions: [fenceUnproven],

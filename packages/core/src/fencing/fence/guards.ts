@@ -65,6 +65,12 @@ export class Guards {
     return this.#quorum(node, absence) ?? (cause === "operator" ? null : this.#needsOperator(node));
   }
 
+  /** A failover cuts no power, so it cannot harm a workload that stays. The pool's guard is the only one that comes after that one. */
+  holdsFailover(node: string, cause: Cause, pool: string): boolean {
+    const held = this.holdOf(node, cause);
+    return (held?.hold === "stay" ? this.#pool(pool) : held) !== null;
+  }
+
   #quorum(node: string, absence: Absence): Held {
     const evidence = quorumShortfall(this.#world, node, absence);
     return evidence === null ? null : { hold: "quorum", evidence };

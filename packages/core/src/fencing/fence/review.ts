@@ -15,6 +15,7 @@ import { fences, type FenceRow } from "./state.ts";
 import { stragglersMs } from "./times.ts";
 import { pendingStates } from "./transitions.ts";
 import { proveByDeletion } from "./deletion.ts";
+import { awaitsFailover } from "../../storage/failover/automatic.ts";
 
 /** The next event of this node's fence, or null. */
 export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
@@ -75,7 +76,8 @@ function needsProof(world: World, node: string): boolean {
   if (agentLifecycle(agent) !== "active") return world.countBy(placements, "singleton", host) > 0;
   // Only exclusive placements have volumes, which spares reading the rows of most nodes.
   if (world.countBy(placements, "movable", host) > world.countBy(placements, "exclusive", node)) return true;
-  return world.by(placements, "movable", host).some(({ row }) => !isTiedByData(world, row));
+  const hasMovableWork = world.by(placements, "movable", host).some(({ row }) => !isTiedByData(world, row));
+  return hasMovableWork || awaitsFailover(world, node, agent.incarnation);
 }
 
 function findClosure(world: World, node: string, row: FenceRow): typeof Closure.Type | null {

@@ -10,6 +10,7 @@ import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { runningOn, nextStartTime } from "./review.ts";
 import type { FenceShown, FenceLevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
+import { placementFailsOver } from "../../storage/failover/automatic.ts";
 
 const never = {
   state: "none",
@@ -30,9 +31,12 @@ export function showFence(world: World, node: string): FenceShown {
   const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
   const stranded = strandedOn(world, node);
   const hasEarlierHost = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
+  // Work with `failover` waits for a person only where a guard or an operator has stopped the fence.
+  const isStopped = (hold !== null && hold.hold !== "stay") || state === "cancelled";
+  const needsProof = (each: PlacementRow): boolean => endsByFence(each) && (isStopped || !placementFailsOver(world, each));
   const waiting =
     isOpen(world, node) && state !== "proven"
-      ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
+      ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(needsProof)])]
       : stranded;
   const ofStranded = stranded.every(returnsAtBoot) ? wipeProgress(node) : strandedProgress(node, hasEarlierHost);
   const progress = stranded.length > 0 ? ofStranded : describeFence(world, node);

@@ -17,6 +17,7 @@ import { receivers } from "../receiver/state.ts";
 import type { Verdict } from "./shapes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
 import { spotWarning } from "../../config/pool-settings.ts";
+import { failsOver } from "../../workloads/spec/failover.ts";
 
 const namesMax = 3;
 
@@ -66,7 +67,7 @@ function findMissingDrill(world: World): string | null {
 function findUnfencedNodes(world: World): string | null {
   const withSingletons = new Set<string>();
   for (const { id, row } of world.all(workloads)) {
-    if (!row.spec.template.singleton || isTiedToNode(row.spec.template)) continue;
+    if (!row.spec.template.singleton || isTiedToNode(row.spec.template) || failsOver(row.spec.template)) continue;
     for (const placement of world.by(placements, "workload", id))
       if (endsByFence(placement.row)) withSingletons.add(placement.row.node);
   }

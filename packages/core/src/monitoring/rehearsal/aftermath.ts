@@ -41,7 +41,8 @@ export function playLoss(registry: Registry, before: World, nodes: readonly stri
   const displaced = new Set(nodes.flatMap((node) => before.by(placements, "node", node)).map(({ row }) => row.workload));
   const contestedPools = new Set<string>();
   const common = { nodes, before, silent: stage.world, displaced, contestedPools };
-  if (!hasQuorum(stage.world)) return { ...common, keepsQuorum: false, plays: [], untilLostMs: 0, untilFencedMs: 0 };
+  if (!hasQuorum(stage.world))
+    return { ...common, keepsQuorum: false, plays: [], untilLostMs: 0, untilFencedMs: 0, untilFailoverMs: 0 };
 
   ageReplicas(stage, nodes);
   const delays = playFences(stage, nodes);

@@ -11,7 +11,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import { applicationOfSpec, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
-import { moreMembers } from "./instance-impact.ts";
+import { adviseFailover, moreMembers } from "./instance-impact.ts";
 import { returns, waits, type Impact } from "./subjects.ts";
 
 export interface DataLoss {
@@ -55,7 +55,7 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
       };
     }
     case "backup": {
-      const improvement = `give ${name} a replica, with replicate_every and max_loss`;
+      const improvement = adviseFailover(application);
       const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
       return { application, since: source.at, cause: `volume ${name} comes back from its last backup${doubt}`, improvement };
     }

@@ -16,6 +16,8 @@ import { someOf } from "../alert/names.ts";
 import type { Aftermath } from "./aftermath.ts";
 import type { SchedulerPlay } from "./play-scheduler.ts";
 import { returns, serves, unknown, waits, type Impact, type Subject } from "./subjects.ts";
+import { placementFailsOver } from "../../storage/failover/automatic.ts";
+import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 
 /** For the auction, the order and the receipts. */
 const startMsMin = 5_000;
@@ -23,7 +25,10 @@ const startMsMin = 5_000;
 const startMsMax = 300_000;
 /** The program elects its primary by itself. Patroni and Redis Sentinel wait 30 s by default. */
 const electionMs = 45_000;
+/** A promotion verifies and writes the whole copy. This is a slow disk's rate. */
+const unpackedBytesPerMs = 50_000;
 
+export const adviseFailover = (name: string): string => `give ${name} failover = "5m": docs/guides/fencing/failover.md`;
 export const moreMembers = "have three or five members, and no majority of them in one place: aether cluster scale --help";
 const moreRoom = "add a node that can run it, or reserve less: aether cluster scale --help";
 
@@ -68,10 +73,19 @@ function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay)
   if (aftermath.contestedPools.has(workload.row.spec.constraints.pool))
     return [waits(`the other nodes have no room for all instances, and ${name} may be the one that is left over`, moreRoom)];
 
-  const needsProof = subject.ready.some(({ row }) => row.exclusive === true);
-  const delayMs = needsProof ? aftermath.untilFencedMs : aftermath.untilLostMs;
-  const cause = `${name} runs on ${formatNodes(subject.ready)}, and starts elsewhere${needsProof ? " after a fence" : ""}`;
+  const { delayMs, how } = findDelay(subject, aftermath);
+  const cause = `${name} runs on ${formatNodes(subject.ready)}, and ${how}`;
   return [returns(delayMs + estimateStartMs(subject), cause, adviseSpread(subject))];
+}
+
+function findDelay({ ready, workload }: Subject, aftermath: Aftermath): { readonly delayMs: number; readonly how: string } {
+  const { before, untilLostMs, untilFencedMs, untilFailoverMs } = aftermath;
+  if (ready.every(({ row }) => row.exclusive !== true)) return { delayMs: untilLostMs, how: "starts elsewhere" };
+  const copiedBytes = volumesOfWorkload(before, workload.id).reduce((sum, { row }) => sum + (row.replica?.copy?.bytes ?? 0), 0);
+  const unpackMs = Math.floor(copiedBytes / unpackedBytesPerMs);
+  if (ready.every(({ row }) => placementFailsOver(before, row)))
+    return { delayMs: untilFailoverMs + unpackMs, how: "fails over" };
+  return { delayMs: untilFencedMs + unpackMs, how: "starts elsewhere after a fence" };
 }
 
 function assessSurvivors({ name, ready, workload }: Subject, left: readonly Placement[], replaced: number): readonly Impact[] {
@@ -104,18 +118,17 @@ function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { 
     );
   if (type === "daemon" || template.stay === true) return waits(`${name} stays on ${where}`, `run ${name} on a further node`);
   if (lost.some(({ row }) => isTiedByData(silent, row)))
-    return waits(
-      `${name} needs its data on ${where}`,
-      `give the volumes of ${name} a replica, with replicate_every and max_loss`,
-    );
+    return waits(`${name} needs its data on ${where}`, adviseFailover(subject.application));
   const unproven = lost.find(({ id }) => world.get(placements, id)?.row.ended === null);
-  if (unproven !== undefined) return explainFence(world, name, unproven.row.node);
+  if (unproven !== undefined) return explainFence(world, subject, unproven.row.node);
+  if (template.failoverMs !== undefined && template.volumes.length > 0)
+    return waits(`${name} has no replica that is recent enough to take over`, "find the cause: aether volume list");
   if (template.volumes.some(({ replication }) => replication !== undefined))
     return waits(`no replica of ${name} takes over by itself`, "set a max_loss that covers replicate_every and two more minutes");
   return waits(`${name} cannot start: ${obstacles[0]?.detail ?? "its instances are not replaced"}`);
 }
 
-function explainFence(world: World, name: string, node: string): Impact {
+function explainFence(world: World, { name, application, workload }: Subject, node: string): Impact {
   const { hold, failures = [], proof } = world.get(fences, node)?.row ?? {};
   const cause = `nothing proves that ${name} has stopped on ${node}`;
   if (hold != null)
@@ -123,8 +136,12 @@ function explainFence(world: World, name: string, node: string): Impact {
       `${cause}, whose fence is held: ${hold.evidence}`,
       `lift the guard "${hold.hold}": docs/guides/fencing/fencing.md#guards`,
     );
-  if (effectiveFenceLevels(world, node).length === 0)
-    return waits(`${cause}, which has no fence level`, `give ${node} a fence level: aether fence levels --help`);
+  if (effectiveFenceLevels(world, node).length === 0) {
+    const { whenCutOff, volumes } = workload.row.spec.template;
+    const couldFailOver = whenCutOff !== "run" && volumes.every(({ replication }) => replication !== undefined);
+    const advice = couldFailOver ? adviseFailover(application) : `give ${node} a fence level: aether fence levels --help`;
+    return waits(`${cause}, which has no fence level`, advice);
+  }
   const detail = proof == null ? failures.at(-1)?.evidence : "it runs on without a lease";
   return waits(
     `${cause}: ${detail ?? "no level gives a proof"}`,

@@ -4,7 +4,7 @@ import { AgentLost } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { NodeSuspected } from "../../cluster/member/events.ts";
 import { members } from "../../cluster/member/state.ts";
-import { RecordFenceOff, RecordLeaseExpiry, ReviewFences, StartFenceLevel } from "../../fencing/fence/commands.ts";
+import { AllowFailover, RecordFenceOff, RecordLeaseExpiry, ReviewFences, StartFenceLevel } from "../../fencing/fence/commands.ts";
 import { FenceProven } from "../../fencing/fence/events.ts";
 import { nextStartTime } from "../../fencing/fence/review.ts";
 import { fences } from "../../fencing/fence/state.ts";
@@ -13,6 +13,7 @@ import { readingsApartMs } from "../../fencing/fence/times.ts";
 import { fenceLevelsMax } from "../../fencing/levels/levels.ts";
 import { isVerified } from "../../fencing/levels/state.ts";
 import type { Stage } from "./stage.ts";
+import { findFailoverWait } from "../../fencing/fence/failover.ts";
 
 /** For an election, and for the time that a new leader gives the agents of a silent member. */
 const memberLossMs = 15_000;
@@ -26,6 +27,8 @@ export interface Delays {
   readonly untilLostMs: number;
   /** For work that needs a proof. */
   readonly untilFencedMs: number;
+  /** For work with `failover`. */
+  readonly untilFailoverMs: number;
 }
 
 export function silence(stage: Stage, nodes: readonly string[]): void {
@@ -41,13 +44,22 @@ export function playFences(stage: Stage, nodes: readonly string[]): Delays {
   const lateMs = nodes.some((node) => stage.world.get(members, node) !== undefined) ? memberLossMs : relayMs;
   const untilLostMs = lateMs + lostMs;
   let untilFencedMs = untilLostMs;
+  let untilFailoverMs = untilLostMs;
   for (const node of nodes) {
     // The fences run side by side.
     stage.now = diedAt + lateMs + suspectedMs;
-    if (proveFence(stage, node)) untilFencedMs = Math.max(untilFencedMs, stage.now - diedAt);
+    for (const level of startLevels(stage, node)) {
+      const wait = findFailoverWait(stage.world, node);
+      if (wait !== null) {
+        stage.submit(AllowFailover.of(node, { lostIndex: wait.lostIndex, waitedMs: wait.waitMs }));
+        untilFailoverMs = Math.max(untilFailoverMs, Math.max(untilLostMs, stage.now - diedAt) + wait.waitMs);
+      }
+      if (level !== undefined) playLevel(stage, node, level);
+    }
+    if (stage.world.get(fences, node)?.row.state === "proven") untilFencedMs = Math.max(untilFencedMs, stage.now - diedAt);
   }
-  stage.now = diedAt + untilFencedMs;
-  return { untilLostMs, untilFencedMs };
+  stage.now = diedAt + Math.max(untilFencedMs, untilFailoverMs);
+  return { untilLostMs, untilFencedMs, untilFailoverMs };
 }
 
 /**
@@ -62,17 +74,16 @@ export function outrunPoolGuard(stage: Stage, nodes: readonly string[]): readonl
   return [branch];
 }
 
-function proveFence(stage: Stage, node: string): boolean {
+/** Yields undefined for a start that is held, or finds no level to try. */
+function* startLevels(stage: Stage, node: string): Iterable<Step | undefined> {
   stage.submit(ReviewFences.of(node, { names: [node] }));
   for (let starts = 0; starts < startsMax; starts++) {
     const fence = stage.world.get(fences, node)?.row;
     const startsAt = fence === undefined ? Infinity : nextStartTime(stage.world, node, fence);
     if (startsAt === Infinity) break;
     stage.now = Math.max(stage.now, startsAt);
-    const { answer } = stage.submit(StartFenceLevel.of(node, {}));
-    if (answer !== undefined) playLevel(stage, node, answer as Step);
+    yield stage.submit(StartFenceLevel.of(node, {})).answer as Step | undefined;
   }
-  return stage.world.get(fences, node)?.row.state === "proven";
 }
 
 function playLevel(stage: Stage, node: string, level: Step): void {

@@ -18,6 +18,7 @@ import {
 import { findCandidate, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
+import { isFailoverAllowed, placementFailsOver } from "../../storage/failover/automatic.ts";
 
 /** So many ended placements of each instance are kept, so that their logs can be read. */
 const endedKept = 3;
@@ -68,6 +69,7 @@ function planPlacementEnd(world: World, { id, row }: Placement): DomainEvent | n
     const hasEnded = row.singleton === true || world.get(fences, row.node)?.row.proof?.by !== "lease";
     return (hasEnded ? PlacementFenced : PlacementAbandoned).of(id, {});
   }
+  if (isFailoverAllowed(world, row.node, row.incarnation) && placementFailsOver(world, row)) return PlacementAbandoned.of(id, {});
   if (placementPresence(world, row) !== "gone") return null;
   const agent = world.get(agents, row.node)?.row;
   // The provider deletes the machine of a node that has left, so that one never boots again.

@@ -8,13 +8,14 @@ import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { Volume } from "../volume/state.ts";
 import { entryFor, isStandalone, slotOf, volumeIdOf } from "../../workloads/spec/storage.ts";
-import { findUncopiedDisk, isLeftBehind } from "./disk-set.ts";
+import { disksToPromote, findUncopiedDisk, isLeftBehind } from "./disk-set.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { isCurrent, isLastCurrent, peersOf } from "../drbd/state.ts";
 import { isApplicationVolume, liveUsersOf, placementsOfUsers, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
+import { isFailoverAllowed, volumeFailsOver } from "./automatic.ts";
 
 export function placementsOf(world: World, id: string): readonly Placement[] {
   if (isApplicationVolume(world, id)) return placementsOfUsers(world, id);
@@ -70,10 +71,16 @@ export function findCopyBehind(world: World, { row }: Volume, node: string): str
   )?.node;
 }
 
+/** Whether the host that the replica's copy came from is proven off, or is lost and the volume has `failover`. */
+export function mayLeavePrimary(world: World, { id, row: { node, replica } }: Volume): boolean {
+  const source = replica?.copy?.source ?? -1;
+  return isProven(world, node, source) || (isFailoverAllowed(world, node, source) && volumeFailsOver(world, id));
+}
+
 /**
  * Why the replica cannot become the primary now, or null.
  * Invariant: a volume never has two writers. The host that the copy came from must be proven off or be no longer that node, and its
- * instance must have ended. Silence proves neither.
+ * instance must have ended. Silence proves neither. With `failover` a late writer is accepted, since it has only the old primary's data.
  */
 export function promotionRefusal(world: World, volume: Volume): Rejection | null {
   const { id } = volume;
@@ -93,13 +100,14 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
     );
   const uncopied = findUncopiedDisk(world, volume);
   if (uncopied !== undefined) {
-    const message = `${replica.node} has no copy of ${uncopied.id}, which is a disk of the same machine`;
-    return reject("conflict", message, "bring its node back, or take that volume out of the machine's file");
+    const message = `${replica.node} has no copy of ${uncopied.id}, which moves together with it`;
+    return reject("conflict", message, "bring its node back, or take that volume out of the file");
   }
   const { source } = replica.copy;
-  const isOff = isProven(world, node, source) || findCandidate(world, node)?.incarnation !== source;
+  const isOff = mayLeavePrimary(world, volume) || findCandidate(world, node)?.incarnation !== source;
   // A machine whose disks are on two nodes starts on neither, so nothing has written to this one since the first was promoted.
-  if ((isOff || isLeftBehind(world, volume)) && userOfVolume(world, id) === undefined) return null;
+  const hasStopped = isOff || isLeftBehind(world, volume);
+  if (hasStopped && disksToPromote(world, volume).every((disk) => userOfVolume(world, disk.id) === undefined)) return null;
   return reject("conflict", `nothing proves that ${node} has stopped writing to ${id}`, fenceAdvice(world, node));
 }
 

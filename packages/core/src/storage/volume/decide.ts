@@ -252,7 +252,10 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   const [best] = eligible.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
   if (best === undefined && withoutBackups !== "") return recordFault(volume, withoutBackups);
   if (best === undefined && nodeOfSet !== undefined)
-    return recordFault(volume, `${nodeOfSet} has the replicas of the machine's other disks, and cannot take this one${fullPool}`);
+    return recordFault(
+      volume,
+      `${nodeOfSet} has the replicas of the volumes that move with it, and cannot take this one${fullPool}`,
+    );
   if (best === undefined) return recordFault(volume, `no other node that can run the workload has room for a replica${fullPool}`);
   return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
 }

@@ -51,7 +51,12 @@ export interface CopyOrder {
   readonly index: number;
   readonly maxPauseMs: number;
   /** The volume is one of a machine's `size` disks, whose copies have this `id` and show one moment. Level 7. */
-  readonly set?: { readonly id: string; readonly size: number };
+  readonly set?: {
+    readonly id: string;
+    readonly size: number;
+    /** They are the folders of processes or containers instead. Level 8. */
+    readonly isOfFolders?: true;
+  };
 }
 
 /** The id of a volume whose entry in the spec has no `from`. `volumeIdOf` handles every entry. */

@@ -1,6 +1,5 @@
 /** When a replica is dropped or promoted without a person (docs/internals/storage/volumes.md). */
 import { agents } from "../../cluster/agent/state.ts";
-import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -9,9 +8,9 @@ import { entryFor, slotOf, roomFor } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/placement/eligibility.ts";
-import { diskSetOf, isLeftBehind, replicaNodeOf } from "../failover/disk-set.ts";
+import { diskSetOf, disksToPromote, isLeftBehind, replicaNodeOf } from "../failover/disk-set.ts";
 import { asRunning, isReady } from "../../workloads/placement/instances.ts";
-import { estimateLossMs, isResponding, placementsOf, promotionRefusal } from "../failover/volume-failover.ts";
+import { estimateLossMs, isResponding, mayLeavePrimary, placementsOf, promotionRefusal } from "../failover/volume-failover.ts";
 import { workloadOfVolume, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
 import { type Volume } from "./state.ts";
@@ -48,7 +47,7 @@ export const promotionOrder = (world: World, { id }: Volume, lossMs: number): Do
 /**
  * The step that follows from the rows alone, or null.
  * Invariant: a replica is dropped only while the primary serves, since it may otherwise be the last copy. It is promoted only when the
- * primary is fenced and the loss is within the spec's `maxLossMs`.
+ * primary is fenced, or lost under `failover`, and the loss is within the spec's `maxLossMs`.
  */
 export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
   const { id } = volume;
@@ -70,7 +69,9 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
     return promotionOrder(world, volume, estimateLossMs(world, volume, now) ?? 0);
 
   // Only an instance that serves shows that the primary has the data.
-  if (placementsOf(world, id).some((each) => isReady(world, each)) && isResponding(world, node)) {
+  const disks = disksToPromote(world, volume);
+  const isServing = disks.some((disk) => placementsOf(world, disk.id).some((each) => isReady(world, each)));
+  if (isServing && isResponding(world, node)) {
     if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
     const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
     const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";
@@ -81,11 +82,13 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
     return isUnfit && !hasReleaseOnTrial(world, group) ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
   }
 
-  const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
+  // An idle volume must not take a busy one along that would lose too much.
+  const lossMs = Math.max(...disks.map((disk) => estimateLossMs(world, disk, now) ?? Infinity));
   const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name)?.row ?? []);
   if (hasLeft || !users.some(wantsInstances) || lossMs > (replication?.maxLossMs ?? -1)) return null;
   // After a failed promotion a person decides.
   if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
-  const isFenced = isProven(world, node, replica.copy?.source ?? -1);
-  return isFenced && promotionRefusal(world, volume) === null ? promotionOrder(world, volume, lossMs) : null;
+  return mayLeavePrimary(world, volume) && promotionRefusal(world, volume) === null
+    ? promotionOrder(world, volume, lossMs)
+    : null;
 }

@@ -11,6 +11,8 @@ const TextOrNull = Schema.NullOr(Text);
 const ReplicationShown = Schema.Struct({
   everyMs: Schema.NullOr(Count),
   maxLossMs: Schema.NullOr(Count),
+  /** A promotion needs no proven fence. */
+  failover: Schema.optionalKey(Schema.Literal(true)),
   node: TextOrNull,
   /** These three are null until the replica has a copy. */
   asOf: Schema.NullOr(Count),

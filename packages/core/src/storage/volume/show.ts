@@ -18,6 +18,7 @@ import { keptUntil, spareRole, volumeMigrations } from "../../migration/volume/s
 import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
+import { volumeFailsOver } from "../failover/automatic.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -28,6 +29,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const replication = {
     everyMs: declared?.everyMs ?? null,
     maxLossMs: declared?.maxLossMs ?? null,
+    ...(declared && volumeFailsOver(world, id) && { failover: true as const }),
     node: replica?.node ?? null,
     asOf: replica?.copy?.asOf ?? null,
     bytes: replica?.copy?.bytes ?? null,

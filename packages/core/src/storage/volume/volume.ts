@@ -15,6 +15,7 @@ import { volumeRoutes } from "./routes.ts";
 import { volumeDegraded } from "../drbd/conditions.ts";
 import { drbdController } from "../drbd/controller.ts";
 import { drbdRules } from "../drbd/decide.ts";
+import { failedOver, failoverUnready } from "./failover-conditions.ts";
 
 export const volume = defineNoun({
   ...volumes,
@@ -24,6 +25,6 @@ export const volume = defineNoun({
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits, volumeFull, volumeDegraded],
+  conditions: [volumeWaits, volumeFull, volumeDegraded, failoverUnready, failedOver],
   controller: drbdController,
 });

@@ -9,6 +9,8 @@ import { machineKeys, machineSections } from "../spec/keys/machine.ts";
 import { isPortable, leasedStopGraceMs } from "../spec/lease.ts";
 import type { Template } from "../spec/spec.ts";
 import { sections, type WorkloadFile } from "./schema.ts";
+import { copyIntervalFor } from "../spec/failover.ts";
+import { isReader, isShared } from "../spec/storage.ts";
 
 /** A key that is undefined here counts as left out. */
 type FilledFile = { readonly [Name in keyof WorkloadFile]?: unknown };
@@ -27,7 +29,7 @@ const defaultsByKind = {
 export function withDependentDefaults(file: WorkloadFile): FilledFile {
   const kind = inferKind(file);
   const type = file.type ?? (file.schedule === undefined ? "service" : "job");
-  const volumes = file.volumes?.map(withReplicationDefaults);
+  const volumes = file.volumes?.map((volume) => withReplicationDefaults(withFailoverDefaults(volume, file.failover)));
   // An instance whose volume is shared, replicated or on DRBD can go on at another node, so it is a singleton by default.
   const singleton = file.singleton ?? volumes?.some(isPortableEntry) ?? false;
   const needsLease = singleton && file.stay !== true && file.when_cut_off !== "run";
@@ -86,6 +88,15 @@ function machineDefaults(file: WorkloadFile): FilledFile {
   };
 }
 
+/** A volume that cannot have a replica gets none, so that the rule of `failover` is the one to refuse it. */
+function withFailoverDefaults(volume: Volume, failoverMs: number | undefined): Volume {
+  if (failoverMs === undefined) return volume;
+  const entry = toEntry(volume);
+  if (isReader(entry) || isShared(entry.driver) || entry.driver === "drbd" || entry.volume !== undefined) return volume;
+  const everyMs = volume.replicate_every ?? copyIntervalFor(failoverMs);
+  return { ...volume, replicate_every: everyMs, max_loss: volume.max_loss ?? failoverMs };
+}
+
 /** Any one of the three keys turns replication on. */
 function withReplicationDefaults(volume: Volume): Volume {
   if ((volume.replicate_every ?? volume.max_loss ?? volume.max_pause) === undefined) return volume;
@@ -93,8 +104,9 @@ function withReplicationDefaults(volume: Volume): Volume {
 }
 
 /** A volume that the workload only reads from another workload is never portable. */
-const isPortableEntry = (volume: Volume): boolean =>
-  isPortable(storeKeys(sections.volumes.keys, volume) as Template["volumes"][number]);
+const isPortableEntry = (volume: Volume): boolean => isPortable(toEntry(volume));
+
+const toEntry = (volume: Volume) => storeKeys(sections.volumes.keys, volume) as Template["volumes"][number];
 
 function withCheckDefaults(check: Check, ports: readonly Port[] | undefined, graceMs: number) {
   const type = check.type ?? inferCheckType(check);

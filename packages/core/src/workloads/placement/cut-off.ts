@@ -19,6 +19,7 @@ export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (nod
   const stop = predatesChoice(world, workload) ? undefined : "stop";
   return (node) => {
     if (template.whenCutOff !== undefined) return template.whenCutOff;
+    if (template.failoverMs !== undefined) return "stop";
     const agent = world.get(agents, node)?.row;
     // An older agent stops every singleton.
     if (agent === undefined || !levelSupports(agent.report?.state.level, "cutOffPolicy")) return stop;

@@ -25,6 +25,7 @@ import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
 import { limitFaults } from "./limits.ts";
 import type { SpecFault } from "./fault.ts";
+import { failoverFaults } from "./failover.ts";
 
 type Faults = Iterable<SpecFault>;
 
@@ -61,6 +62,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     ...typeFaults(spec),
     ...scheduleFaults(spec),
     ...cutOffFaults(spec),
+    ...failoverFaults(spec),
     ...backupFaults(spec),
     ...volumeFaults(spec),
     ...networkFaults(spec),

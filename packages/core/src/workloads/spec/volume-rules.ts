@@ -88,6 +88,9 @@ function* portabilityFaults(entry: Entry, entryPath: SpecFault["path"], spec: Wo
 
 const canMove = ({ type, template }: WorkloadSpec): boolean => type !== "daemon" && template.stay !== true;
 const runsUnderQemu = ({ template }: WorkloadSpec): boolean => template.vm?.engine === "qemu";
+/** With `failover`, the folders of a process or container are copied at one moment. */
+const isFolderSet = ({ template: { failoverMs, kind, volumes } }: WorkloadSpec): boolean =>
+  failoverMs !== undefined && kind !== "vm" && volumes.every((entry) => entry.driver === "folder" && !isReader(entry));
 
 function* storageFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
   if (entry.driver === "qcow2" && !runsUnderQemu(spec))
@@ -146,7 +149,7 @@ function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec):
   if (driver === "lvm" && !runsUnderQemu(spec))
     yield [["driver"], "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
   // Any further entry counts, also a shared volume or a reader's.
-  if (spec.template.volumes.length > 1 && !runsUnderQemu(spec)) {
+  if (spec.template.volumes.length > 1 && !runsUnderQemu(spec) && !isFolderSet(spec)) {
     const hint = "use folders in one volume, which are copied together";
     yield [wholeEntry, "a replicated volume must be the workload's only one", hint];
   }
@@ -155,14 +158,16 @@ function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec):
     yield [wholeEntry, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
 }
 
-/** The disks of a machine are copied at one moment, so that all of them must be replicated, in the same way, and by QEMU. */
+/** The volumes of a set are copied at one moment, so all of them must be replicated in the same way, and a machine's by QEMU. */
 function* diskSetFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
   const { volumes } = spec.template;
   const first = volumes.find(({ replication }) => replication !== undefined);
-  if (first === undefined || volumes.length === 1 || !runsUnderQemu(spec) || entry.path === firmwarePath) return;
+  const isSet = runsUnderQemu(spec) ? entry.path !== firmwarePath : isFolderSet(spec);
+  if (first === undefined || volumes.length === 1 || !isSet) return;
+  const subject = runsUnderQemu(spec) ? "a machine's disks" : "an instance's volumes";
   const { everyMs, maxLossMs } = entry.replication ?? {};
   if (everyMs !== first.replication?.everyMs || maxLossMs !== first.replication?.maxLossMs)
-    yield [wholeEntry, "a machine's disks are replicated together", `give it the replicate_every and max_loss of ${first.name}`];
+    yield [wholeEntry, `${subject} are replicated together`, `give it the replicate_every and max_loss of ${first.name}`];
   else if (entry.driver === "zfs") yield [["driver"], "ZFS replicates only a machine with one disk", 'write driver = "qcow2"'];
 }
 

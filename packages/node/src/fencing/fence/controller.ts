@@ -6,7 +6,8 @@
 import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
+import { AllowFailover, reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
+import { findFailoverWait } from "@aether/core/internal/fencing/fence/failover";
 import { Guards } from "@aether/core/internal/fencing/fence/guards";
 import { review, nextStartTime } from "@aether/core/internal/fencing/fence/review";
 import { fences } from "@aether/core/internal/fencing/fence/state";
@@ -51,6 +52,8 @@ class Fencer implements Reconciler {
   readonly #running = new Map<string, Running>();
   /** Nodes whose level is due, the longest waiting first, and whether it uses a switch. */
   readonly #due = new Map<string, boolean>();
+  /** Nodes that await a failover, and since when this leader has known the entry that records each as lost. */
+  readonly #lost = new Map<string, { readonly lostIndex: number; readonly since: number }>();
   #reviewAllAt = -Infinity;
 
   constructor(context: ControllerContext, ports: FencePorts) {
@@ -63,16 +66,18 @@ class Fencer implements Reconciler {
     const { world } = this.#context;
     const guards = new Guards(world);
     const toReview = new Array<string>();
-    for (const node of this.#concerned(wakeup)) {
+    const concerned = this.#concerned(wakeup);
+    for (const node of concerned) {
       if (review(world, guards, node, now) === null) this.#act(node, now);
       else toReview.push(node);
     }
     for (const node of toReview) this.#due.delete(node);
     this.#startDue();
     // One command for each `reviewedMax` nodes whose fences have an event to record.
-    return toReview.flatMap((node, at) =>
+    const reviews = toReview.flatMap((node, at) =>
       at % reviewedMax === 0 ? ReviewFences.of(node, { names: toReview.slice(at, at + reviewedMax) }) : [],
     );
+    return [...reviews, ...concerned.flatMap((node) => this.#failOver(node, guards))];
   }
 
   async stop(): Promise<void> {
@@ -119,6 +124,24 @@ class Fencer implements Reconciler {
       return void this.#due.set(node, (effectiveFenceLevels(world, node)[row.position]?.type ?? "lease") !== "lease");
     this.#due.delete(node);
     wakeIn(waitMs);
+  }
+
+  /** The wait runs beside the fence's levels, on the monotonic clock. A new leader begins it again. */
+  #failOver(node: string, guards: Guards): readonly Command[] {
+    const wait = findFailoverWait(this.#context.world, node, guards);
+    if (wait === null) {
+      this.#lost.delete(node);
+      return [];
+    }
+    const { lostIndex, waitMs } = wait;
+    const time = this.#ports.timers.now();
+    const known = this.#lost.get(node);
+    const since = known?.lostIndex === lostIndex ? known.since : time;
+    this.#lost.set(node, { lostIndex, since });
+    const waitedMs = Math.floor(time - since);
+    if (waitedMs >= waitMs) return [AllowFailover.of(node, { lostIndex, waitedMs })];
+    this.#context.wakeIn(waitMs - waitedMs);
+    return [];
   }
 
   #startDue(): void {

@@ -205,7 +205,7 @@ class Replicas implements Reconciler {
   async #copy(
     disks: readonly Volume[],
     to: string,
-    { maxPauseMs }: Replication,
+    replication: Replication,
     now: number,
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -217,12 +217,14 @@ class Replicas implements Reconciler {
     ] = disks as readonly [Volume];
     const source = this.#world.get(agents, node)?.row.incarnation ?? 0;
     const began = this.#ports.timers.now();
-    const set = disks.length === 1 ? undefined : { id: `${id} ${now}`, size: disks.length };
-    const older = set && [node, to].find((name) => !agentSupports(this.#world, name, "volumeSets"));
+    const isOfFolders = specOfVolume(this.#world, id)?.template.kind !== "vm";
+    const set = disks.length === 1 ? undefined : { id: `${id} ${now}`, size: disks.length, ...(isOfFolders && { isOfFolders }) };
+    const older = set && [node, to].find((name) => !agentSupports(this.#world, name, isOfFolders ? "failover" : "volumeSets"));
     if (older !== undefined) throw new Error(`the agent of ${older} cannot copy several disks at one moment; upgrade it`);
     // The other copies of a set would wait for ever for one that has failed.
     const ending = new AbortController();
     const copies = disks.map((disk) => {
+      const { maxPauseMs } = replicationOf(this.#world, disk.id) ?? replication;
       const request = { volume: disk.id, index: disk.row.index, from: node, to, maxPauseMs, ...(set && { set }) };
       return this.#ports.copyVolume(request, AbortSignal.any([signal, ending.signal]));
     });

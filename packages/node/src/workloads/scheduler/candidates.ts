@@ -41,8 +41,9 @@ export class Candidates {
     const router = candidate && staleRouterTo(this.#world, name);
     if (router === undefined) this.#staleRouters.delete(name);
     else this.#staleRouters.set(name, router);
+    const fence = [proven, wiped, row?.failoverIndex];
     const facts =
-      row && JSON.stringify([candidate, proven, wiped, router, row.contact, row.left, row.handover, row.report?.state.strays]);
+      row && JSON.stringify([candidate, fence, router, row.contact, row.left, row.handover, row.report?.state.strays]);
     if (facts === this.#seen.get(name)) return false;
     if (facts === undefined) this.#seen.delete(name);
     else this.#seen.set(name, facts);

@@ -6,7 +6,7 @@ import type { Machine } from "../workloads/machine.ts";
 /** Makes a machine fall silent, and returns the function that ends the silence. */
 type Silence = (machine: Machine, scene: Scene) => () => void;
 
-const silences: Readonly<Record<string, Silence>> = {
+export const silences = {
   hungAgent: ({ simHost }) => simHost.hang(),
   deadAgent: ({ simHost }) => {
     simHost.kill();
@@ -29,7 +29,7 @@ const silences: Readonly<Record<string, Silence>> = {
       wake();
     };
   },
-};
+} satisfies Record<string, Silence>;
 
 /** Some silences last beyond the fault phase. Returns the function that ends those. */
 export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonly Machine[]): () => void {

@@ -22,12 +22,12 @@ export class Alerts {
   readonly #telemetry: Telemetry;
   readonly #rules: AlertRules;
 
-  /** Call it before the first member starts, since members take their alert controllers from `cluster.alertsOf`. */
+  /** Call it before the first member starts, since members take their alert controllers from `cluster.controllersOf`. */
   constructor(cluster: Cluster, plan: AgentsPlan) {
     this.#scene = new Scene(cluster, plan);
     this.#telemetry = new Telemetry(this.#scene);
     this.#rules = new AlertRules(this.#scene, this.#telemetry);
-    cluster.alertsOf = ({ node, clock, process }, { gateway }) => [
+    cluster.controllersOf = ({ node, clock, process }, { gateway }) => [
       ...evaluatorControllers({
         registry: node.build.registry,
         timers: clock,

@@ -3,7 +3,6 @@
  * rows. The rule: no prediction is better than what happens.
  */
 import { LockFencing, SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
-import { rehearse } from "@aether/core/internal/monitoring/rehearsal/rehearse";
 import type { Loss } from "@aether/core/internal/monitoring/rehearsal/routes";
 import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
 import { auctions } from "@aether/core/internal/workloads/auction/state";
@@ -12,7 +11,6 @@ import { SetPool } from "@aether/core/internal/workloads/pool/commands";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { SetTenant } from "@aether/core/internal/workloads/tenant/commands";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { askForBids } from "@aether/node/internal/workloads/scheduler/ask-for-bids";
 import { hold } from "../../checks/violation.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { insist } from "../../cluster/newcomers.ts";
@@ -21,6 +19,7 @@ import { bmcOf } from "../fencing/fence-devices.ts";
 import type { Machine } from "../workloads/machine.ts";
 import { drawSpec, tenant, workloadNames } from "../workloads/specs.ts";
 import type { Workloads } from "../workloads/workloads.ts";
+import { predictLoss, type Pass } from "./predict.ts";
 
 const rule = "no prediction is better than what happens";
 const timesMs = { join: 8_000, start: 12_000, poll: 500, watchMin: 60_000 };
@@ -30,10 +29,10 @@ export class RehearsedLoss {
   readonly #workloads: Workloads;
   readonly #cluster: Cluster;
   readonly #draw: Stream;
-  readonly #pass: (ms: number) => Promise<unknown>;
+  readonly #pass: Pass;
   readonly #services: string[] = [];
 
-  constructor(workloads: Workloads, pass: (ms: number) => Promise<unknown>) {
+  constructor(workloads: Workloads, pass: Pass) {
     this.#workloads = workloads;
     this.#cluster = workloads.scene.cluster;
     this.#draw = this.#cluster.stream("rehearsal");
@@ -48,7 +47,11 @@ export class RehearsedLoss {
     await this.#pass(timesMs.start + this.#draw.between(0, 5_000));
     const count = this.#draw.pick([1, 1, 1, 2, 2, 4]);
     const victims = [...new Set(Array.from({ length: count }, () => this.#draw.pick(this.#workloads.machines)))];
-    const loss = await this.#predict(victims.map(({ simHost }) => simHost.name));
+    const loss = await predictLoss(
+      this.#workloads.scene,
+      victims.map(({ simHost }) => simHost.name),
+      this.#pass,
+    );
     for (const victim of victims) this.#kill(victim);
     this.#compareData(loss, victims);
     await this.#compareService(loss);
@@ -76,31 +79,6 @@ export class RehearsedLoss {
       this.#services.push(name);
       insist(this.#cluster, DeclareWorkload.of(name, { spec }));
     }
-  }
-
-  async #predict(nodes: readonly string[]): Promise<Loss> {
-    const cluster = this.#cluster;
-    const leader = cluster.leader();
-    if (leader === undefined) throw new Error("a cluster without faults has no leader");
-    let answer: Awaited<ReturnType<typeof rehearse>> | undefined;
-    rehearse(
-      {
-        registry: cluster.rules,
-        world: leader.store.world,
-        now: Math.max(...this.#workloads.scene.agentRows.map(({ at }) => at)),
-        askForBids: (names, needs) => askForBids({ ask: (question) => cluster.askAgents(leader, question) }, names, needs),
-        nextTurn: () => Promise.resolve(),
-      },
-      nodes,
-    ).then(
-      (result) => (answer = result),
-      (error: unknown) => cluster.failed(error),
-    );
-    await this.#pass(3 * timesMs.poll);
-    const loss = answer === undefined || "rejected" in answer ? undefined : answer.losses[0];
-    if (loss === undefined) throw new Error(`the rehearsal has given no loss: ${JSON.stringify(answer)}`);
-    cluster.world.record("rehearsal", JSON.stringify(loss));
-    return loss;
   }
 
   #describe(name: string): string {

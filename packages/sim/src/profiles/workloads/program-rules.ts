@@ -65,6 +65,8 @@ export class ProgramRules {
   #startsSingleton(machine: Machine, task: Task): void {
     const instance = `${task.workload}.${task.slot}.`;
     for (const other of this.#machines) {
+      // A failover accepts an instance on a paused host, which ends when that wakes up.
+      if (task.template.failoverMs !== undefined && other.simHost.kernel.paused) continue;
       const { running, latest } = other.programs;
       const twin = running.find(({ id }) => id.startsWith(instance) && latest.get(id)?.isPaused !== true);
       hold(

@@ -26,6 +26,7 @@ export const samples = [
   events.AgentForgotten.of("a1", {}),
   events.AgentSuspected.of("a1", {}),
   events.AgentLost.of("a1", {}),
+  events.AgentFailoverAllowed.of("a1", {}),
   events.AgentReturned.of("a1", {}),
   events.AgentLimitedToObserving.of("a1", {}),
 ];

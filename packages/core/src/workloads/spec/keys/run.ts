@@ -192,6 +192,17 @@ export const runKeys = {
     tenants: withinPolicy('as "run" needs the grant of stay'),
     feature: "cutOffPolicy",
   },
+  failover: {
+    ...key(
+      is.duration(120_000, 86_400_000),
+      '"5m"',
+      "it waits for a fence",
+      "[Leaves a lost node by itself](../guides/fencing/failover.md), and may lose the writes of so long.",
+    ),
+    stored: field("template.failoverMs", optional(between(120_000, 86_400_000))),
+    tenants: free,
+    feature: "failover",
+  },
   stay: {
     ...key(
       is.truth,

@@ -44,6 +44,7 @@ export const qcow2Mirror = (place: string): Mirror => ({
 });
 
 function sendFolder(records: Records, place: string, source: Source, signal: AbortSignal) {
+  if (source.isOfFolders === true) return sendFiles(records, place, source, signal);
   const file = join(place, "disk.raw");
   // The volume for the state of a machine's firmware has no disk.
   if (source.together !== undefined && !existsSync(file)) return sendFirmware(records, place, source, signal);

@@ -12,8 +12,9 @@ export interface Source {
   readonly writers?: () => readonly Writer[];
   /** Where QEMU has the volume, if that task is a machine under QEMU. */
   readonly machine?: () => MachineDisk | undefined;
-  /** For one of several disks of a machine. */
+  /** For one of several disks of a machine, or with `isOfFolders` for one of several folders. */
   readonly together?: Together;
+  readonly isOfFolders?: boolean;
 }
 
 /** The replica's part in a copy of several disks. `marker` is the path of a file that is this set's own. */

@@ -136,7 +136,8 @@ export class Replicator {
       await records.write("epoch", JSON.stringify(await readNewestMark(mirror.place)));
       const writers = () => this.#writers(id).filter(({ pid }) => pid !== undefined);
       const source = { maxPauseMs, writer: () => writers()[0], writers, machine: () => this.#machineOf(id) };
-      end.send({ t: "copied", ...(await mirror.send(records, { ...source, ...(together && { together }) }, signal)) });
+      const ofSet = together && { together, isOfFolders: set?.isOfFolders === true };
+      end.send({ t: "copied", ...(await mirror.send(records, { ...source, ...ofSet }, signal)) });
     });
     // The replica leaves it to the primary to close the stream, after that has sent `copied`.
     if (t === "volume-receive") await end.closed;

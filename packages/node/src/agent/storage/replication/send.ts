@@ -9,6 +9,15 @@ import { hasNewWriter, whileAllPaused, type Writer } from "./pause.ts";
 import type { Records } from "./records.ts";
 import { SegmentSender } from "./segments.ts";
 import { Spool } from "./spool.ts";
+import { alone } from "./copy-set.ts";
+
+/** A folder whose first pass is made. */
+interface FolderReader {
+  readonly source: Source;
+  readonly makePass: (pause?: AbortSignal) => Promise<boolean>;
+  /** From then on new chunks wait on the disk, so that a pause does not wait for the network. */
+  readonly beginSpooling: () => Promise<void>;
+}
 
 export async function sendFiles(records: Records, folder: string, source: Source, signal: AbortSignal) {
   const began = performance.now();
@@ -42,28 +51,45 @@ export async function sendFiles(records: Records, folder: string, source: Source
   await records.write("draft");
   held = chunksOf(listing);
   isSecondPass = true;
-  if (!(await makePass())) {
+  const beginSpooling = async (): Promise<void> => {
     isSecondPass = false;
-    const tasks = writersOf(source);
-    // One pass is enough if the tasks are frozen, and none has been added or replaced. Otherwise two successive passes must agree, within three.
-    const inPause = async (pauseEnded: AbortSignal, isFrozen: boolean): Promise<boolean> =>
-      (await makePass(pauseEnded)) ||
-      (isFrozen && !hasNewWriter(tasks, writersOf(source))) ||
-      (await makePass(pauseEnded)) ||
-      makePass(pauseEnded);
     spool = await Spool.beside(folder);
-    try {
-      const isStill = tasks.length === 0 ? await makePass() : await whileAllPaused(tasks, source.maxPauseMs, inPause);
-      if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
-      for await (const bytes of spool.chunks()) await records.write("chunk", bytes);
-    } finally {
-      await spool.close();
-    }
+  };
+  try {
+    await (source.together ?? alone)("moment", { source, makePass, beginSpooling }, readOneMoment);
+    for await (const bytes of spool?.chunks() ?? []) await records.write("chunk", bytes);
+  } finally {
+    await spool?.close();
   }
   await records.writeListing(listing);
   await records.write("done");
   await records.read("done");
   return { afterMs, bytes: filesOf(listing).reduce((sum, { size }) => sum + size, 0) };
+}
+
+/** All folders end one pass before any begins the next, so passes that agree show the moment between them. */
+async function readOneMoment(folders: readonly FolderReader[]): Promise<void> {
+  const makePass = async (pause?: AbortSignal): Promise<boolean> => {
+    let isSame = true;
+    for (const folder of folders) if (!(await folder.makePass(pause))) isSame = false;
+    return isSame;
+  };
+  if (await makePass()) return;
+  // A task that writes to two of the folders is paused once.
+  const listWriters = () => [
+    ...new Map(folders.flatMap(({ source }) => writersOf(source)).map((task) => [task.pid, task])).values(),
+  ];
+  const tasks = listWriters();
+  // One pass is enough if the tasks are frozen, and none has been added or replaced. Otherwise two successive passes must agree, within three.
+  const inPause = async (pauseEnded: AbortSignal, isFrozen: boolean): Promise<boolean> =>
+    (await makePass(pauseEnded)) ||
+    (isFrozen && !hasNewWriter(tasks, listWriters())) ||
+    (await makePass(pauseEnded)) ||
+    makePass(pauseEnded);
+  for (const folder of folders) await folder.beginSpooling();
+  const maxPauseMs = Math.max(...folders.map(({ source }) => source.maxPauseMs));
+  const isStill = tasks.length === 0 ? await makePass() : await whileAllPaused(tasks, maxPauseMs, inPause);
+  if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
 }
 
 function writersOf({ writer, writers }: Source): readonly Writer[] {

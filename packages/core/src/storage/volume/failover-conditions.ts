@@ -1,0 +1,64 @@
+/** What an operator must know of a volume with `failover`: that it would not fail over now, and that it has left writes behind. */
+import { fencings } from "../../fencing/levels/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { failoverMarginMs } from "../../workloads/spec/failover.ts";
+import { placementFailsOver, volumeFailsOver } from "../failover/automatic.ts";
+import { estimateLossMs, isResponding, usersOfVolume } from "../failover/volume-failover.ts";
+import { asideTimeOf } from "../job/limits.ts";
+import { replicationOf } from "./replicas.ts";
+import type { VolumeRow } from "./row.ts";
+import { volumes, type Volume } from "./state.ts";
+
+export const failoverUnready: Condition<VolumeRow> = {
+  name: "failover-unready",
+  about: "a volume with `failover` would not fail over now",
+  severity: "warning",
+  forMs: 60_000,
+  effect: "redundancy",
+  dueTimes: ({ replica }, id, world) => (replica?.copy ? [replica.copy.asOf + copyAgeMaxMs(world, id)] : []),
+  check(row, id, world, now) {
+    const volume = world.get(volumes, id);
+    if (volume === undefined || row.wanted !== "kept" || !row.used || !volumeFailsOver(world, id)) return null;
+    // A volume that the spec has dropped needs no replica, and one on a silent node has other findings.
+    if (replicationOf(world, id) === undefined || !isResponding(world, row.node)) return null;
+    const why = findLack(world, volume, now);
+    if (why === null) return null;
+    return {
+      summary: `volume ${id} would not fail over: ${why}`,
+      next: { when: "for the cause", command: `aether volume show ${id}` },
+    };
+  },
+};
+
+export const failedOver: Condition<VolumeRow> = {
+  name: "failed-over",
+  about: "a node has returned after a failover, and keeps writes that the volume lacks",
+  severity: "warning",
+  forMs: 0,
+  effect: "data",
+  check({ promoted, leftovers }, id, world) {
+    if (promoted === null || !volumeFailsOver(world, id) || !isResponding(world, promoted.from)) return null;
+    const folders = leftovers.find(({ node }) => node === promoted.from)?.folders;
+    const folder = folders?.findLast((each) => asideTimeOf(each) !== undefined);
+    if (folder === undefined) return null;
+    return {
+      summary: `volume ${id} has failed over; ${promoted.from} keeps its data, with the last writes before that, in ${folder}`,
+      next: { when: "take what you need and delete it there; or, to go back to it, see", command: `aether volume show ${id}` },
+    };
+  },
+};
+
+const copyAgeMaxMs = (world: World, id: string): number => (replicationOf(world, id)?.maxLossMs ?? 0) - failoverMarginMs;
+
+function findLack(world: World, volume: Volume, now: number): string | null {
+  const { node, replica } = volume.row;
+  if (world.get(fencings, node)?.row.lock != null) return `the fence of ${node} is locked`;
+  if (usersOfVolume(world, volume.id).some(({ row }) => !placementFailsOver(world, row)))
+    return "its instance has not restarted since it got the setting, or has an attached disk";
+  if (replica === null) return "it has no replica";
+  if (!isResponding(world, replica.node, replica.incarnation)) return `its replica is on ${replica.node}, which does not answer`;
+  const lossMs = estimateLossMs(world, volume, now);
+  if (lossMs === null) return `its replica on ${replica.node} has no copy yet`;
+  return lossMs < copyAgeMaxMs(world, volume.id) ? null : `its replica on ${replica.node} is too far behind`;
+}

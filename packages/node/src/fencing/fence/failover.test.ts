@@ -1,0 +1,221 @@
+/** An application with `failover` on nodes without a fence level, from its blueprint to the return of the lost node. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { showFence } from "@aether/core/internal/fencing/fence/show";
+import type { Condition } from "@aether/core/internal/kernel/condition";
+import { failedOver, failoverUnready } from "@aether/core/internal/storage/volume/failover-conditions";
+import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { describe, expect, it } from "vitest";
+import { Site } from "../../delivery/deployments/testing/site.ts";
+import { rehearseOn } from "../../monitoring/rehearsal/testing/rehearse-on.ts";
+import { fenceController } from "./controller.ts";
+
+const id = "db.0.data";
+const service = (name: string, more = ""): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\n${more}\n`;
+const withData = (more = ""): string => `volumes = [{ name = "data", path = "data", size = "1GiB"${more} }]\n`;
+const failover = 'failover = "2m"\n';
+const database = service("db", withData());
+const uploads = '[[volumes]]\nname = "uploads"\nsize = "1GiB"\n';
+const mount = '{ name = "uploads", path = "uploads" }';
+
+class Servers extends Site {
+  constructor(level = 8) {
+    super();
+    this.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(this.world), level })]);
+    for (const node of ["a1", "a2"]) this.reportAgent(node, { level });
+  }
+
+  /** All runs on a1, and the replicas are on a2. */
+  static async running(text = failover + database): Promise<Servers> {
+    const servers = new Servers();
+    await servers.contact("a2", "suspected");
+    await servers.deploy(text);
+    await servers.contact("a2", "reachable");
+    await servers.pass(20_000);
+    return servers;
+  }
+
+  protected override moreControllers() {
+    const gateway = { barrier: () => Promise.resolve(this.world.index) };
+    return [fenceController({ timers: this.clock, gateway, openSwitch: () => Promise.reject(new Error("no BMC")) })];
+  }
+
+  async lose(node = "a1"): Promise<void> {
+    await this.contact(node, "suspected");
+    await this.pass(17_000);
+    await this.contact(node, "lost");
+  }
+
+  async reportVolume(node: string, state: object, volume = id): Promise<void> {
+    this.receipt(node, "ReportVolume", volume, { index: this.world.get(volumes, volume)?.row.index, leftovers: [], ...state });
+    await this.pass(3_000);
+  }
+
+  get promotions(): readonly string[] {
+    return this.events("VolumePromotionOrdered").map((event) => event.id);
+  }
+
+  finding({ check }: Condition<VolumeRow>) {
+    return check(this.world.get(volumes, id)!.row, id, this.world, this.clock.now());
+  }
+
+  async rehearse() {
+    return (await rehearseOn(this, ["a1"])).losses[0]?.outcomes[0];
+  }
+}
+
+describe("a lost node", () => {
+  it("is left without a proof or a person, and its data is named when it returns", async () => {
+    const servers = await Servers.running();
+    await servers.contact("a1", "suspected");
+    await servers.pass(17_000);
+    expect(showFence(servers.world, "a1")).toMatchObject({ state: "unproven", needsPerson: false });
+    expect(servers.promotions).toEqual([]);
+    await servers.contact("a1", "lost");
+    await servers.reportVolume("a2", { unpacked: true });
+    expect([servers.where("db"), servers.events("FenceProven")]).toEqual([["a2 running"], []]);
+
+    await servers.contact("a1", "reachable");
+    const folder = `/volumes/${id}@aside-20270102T070000.000Z`;
+    await servers.reportVolume("a1", { leftovers: [folder] });
+    expect(servers.finding(failedOver)).toMatchObject({ summary: expect.stringContaining(folder) });
+    await servers.reportVolume("a1", {});
+    expect([servers.where("db"), servers.finding(failedOver)]).toEqual([["a2 running"], null]);
+  });
+
+  it("keeps the work that has not chosen failover", async () => {
+    const careful = service("ledger", `failover = false\n${withData(', max_loss = "1h"')}`);
+    const servers = await Servers.running(failover + database + careful + service("clock", "singleton = true"));
+    await servers.lose();
+    expect([servers.promotions, servers.where("clock")]).toEqual([[id], ["a2 running"]]);
+    expect(showFence(servers.world, "a1")).toMatchObject({ needsPerson: true, instances: ["ledger.0"] });
+  });
+
+  it("keeps an instance that began before its file had failover", async () => {
+    const replicated = service("db", withData(', replicate_every = "15s", max_loss = "2m"'));
+    const servers = await Servers.running(replicated);
+    await servers.lose();
+    await servers.deploy(failover + replicated);
+    expect([servers.promotions, servers.where("db")]).toEqual([[], ["a1 unknown"]]);
+  });
+
+  it("is left although a workload that stays holds its fence", async () => {
+    const servers = await Servers.running();
+    servers.declare("probe", { type: "daemon" }, { stay: true });
+    await servers.pass(3_000);
+    expect(await servers.rehearse()).toMatchObject({ application: "shop", availability: "returns" });
+    await servers.lose();
+    expect([servers.promotions, showFence(servers.world, "a1").hold?.hold]).toEqual([[], "stay"]);
+    await servers.pass(6_000);
+    expect(servers.promotions).toEqual([id]);
+  });
+
+  it("gets the time that its software watchdog needs, anew after each return", async () => {
+    const servers = await Servers.running();
+    servers.reportAgent("a1", { level: 8, watchdog: { timeoutMs: 15_000, virtual: true } });
+    for (const count of [0, 1]) {
+      await servers.lose();
+      await servers.pass(9_000);
+      expect(servers.promotions).toHaveLength(count);
+      await servers.pass(2_000);
+      expect(servers.promotions).toHaveLength(count + 1);
+      // The node is back before the replica has unpacked, so nothing is lost.
+      await servers.contact("a1", "reachable");
+      await servers.pass(3_000);
+      expect(servers.where("db")).toEqual(["a1 running"]);
+    }
+  });
+
+  it("is not left on a wait that began at an earlier loss", async () => {
+    const servers = await Servers.running();
+    servers.reportAgent("a1", { level: 8, watchdog: { timeoutMs: 15_000, virtual: true } });
+    await servers.lose();
+    const lostIndex = servers.world.get(agents, "a1")?.row.contactIndex;
+    await servers.contact("a1", "reachable");
+    await servers.lose();
+    servers.must("AllowFailover", "a1", { lostIndex, waitedMs: 60_000 }, { name: "n1", role: "member" });
+    expect(servers.events("AgentFailoverAllowed")).toEqual([]);
+  });
+
+  it.each(["LockFencing", "CancelFence"])("is not left after %s", async (command) => {
+    const servers = await Servers.running();
+    await servers.contact("a1", "suspected");
+    await servers.order(command, "a1", { because: "it only reboots" });
+    await servers.lose();
+    expect([servers.promotions, showFence(servers.world, "a1").instances]).toEqual([[], ["db.0"]]);
+  });
+
+  it("waits for a person if more would be lost than was accepted, which an alert has said before", async () => {
+    const servers = await Servers.running();
+    expect(servers.finding(failoverUnready)).toBeNull();
+    servers.copy = () => Promise.reject(new Error("no room"));
+    await servers.pass(110_000);
+    expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("too far behind") });
+    expect(await servers.rehearse()).toMatchObject({ availability: "waits" });
+    await servers.lose();
+    expect([servers.promotions, servers.why("db")?.join()]).toEqual([[], expect.stringContaining("aether volume promote")]);
+  });
+
+  it("loses all volumes of a group together, even if it returns in between", async () => {
+    const own = '{ name = "data", path = "data", size = "1GiB" }';
+    const users = service("db", `volumes = [${own}, ${mount}]`) + service("worker", `volumes = [${mount}]`);
+    const servers = await Servers.running(failover + uploads + users);
+    await servers.lose();
+    await servers.reportVolume("a2", { unpacked: true });
+    await servers.contact("a1", "reachable");
+    await servers.pass(5_000);
+    await servers.reportVolume("a2", { unpacked: true }, "shop._app.uploads");
+    expect([servers.where("db"), servers.where("worker")]).toEqual([["a2 running"], ["a2 running"]]);
+  });
+});
+
+it("an alert names a forgotten lock", async () => {
+  const servers = await Servers.running();
+  await servers.order("LockFencing", "a1", { because: "it only reboots" });
+  expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("a1 is locked") });
+});
+
+it("a rehearsal suggests failover, and then predicts it", async () => {
+  const servers = await Servers.running(service("db", withData(', max_loss = "1h"')));
+  expect(await servers.rehearse()).toMatchObject({
+    availability: "waits",
+    improvement: expect.stringContaining("shop failover"),
+  });
+  await servers.deploy(failover + database);
+  await servers.pass(20_000);
+  expect(await servers.rehearse()).toMatchObject({ verdict: "loses-data", availability: "returns", afterMs: 40_000 });
+  servers.reportAgent("a1", { level: 8, watchdog: { timeoutMs: 15_000, virtual: true } });
+  expect(await servers.rehearse()).toMatchObject({ afterMs: 50_000 });
+});
+
+describe("the setting", () => {
+  it("makes the instance stop with its lease whatever the pool says, and leaves a service without data as it is", async () => {
+    const servers = await Servers.running(database + service("web"));
+    await servers.order("SetPool", "default", { pool: { ...defaultPool, whenCutOff: "run" } });
+    const listWebPlacements = () => servers.events("PlacementMade").filter((event) => event.id.startsWith("web"));
+    await servers.deploy(failover + database + service("web"));
+    expect(servers.show("db").instances).toMatchObject([{ whenCutOff: "stop", state: "running" }]);
+    expect(listWebPlacements()).toHaveLength(1);
+  });
+
+  it.each([
+    ['failover = "30s"\n' + database, "from 2m"],
+    [failover + service("db", withData(', driver = "shared"')), "only after a proven fence"],
+    [failover + service("db", withData(', replicate_every = "90s"')), "does not cover replicate_every"],
+    [failover + service("db", withData(', max_loss = "1h"')), "above the loss that failover accepts"],
+    [
+      '[[services]]\nname = "router"\nfailover = "2m"\nkind = "vm"\nimage = "/images/router.raw"\nnetwork = { name = "lan" }',
+      "a bridged machine",
+    ],
+    [failover + service("db", 'singleton = true\nwhen_cut_off = "run"'), "failover = false"],
+    [uploads + service("db", `${failover}volumes = [${mount}]`) + service("web", `volumes = [${mount}]`), "fail over together"],
+  ])("is refused where it could not keep its promise: %#", (text, why) => expect(() => new Servers().command(text)).toThrow(why));
+
+  it("is refused by a cluster of 0.7.0", () => {
+    const servers = new Servers(7);
+    expect(servers.refusal(servers.command(failover + database))).toContain("feature_level");
+  });
+});
