@@ -65,7 +65,8 @@ async function orderReplacement(cluster: Cluster, must: Must, node: SimNode, isD
     await must("a deleted machine proves its fence", () => world.get(fences, name)?.row.wiped === true);
     cluster.cloud.counts.provenDeleted += 1;
   } else {
-    insist(cluster, DrainNode.of(name, {}));
+    // The simulation ends every drain that is not an operation's.
+    insist(cluster, DrainNode.of(name, { reason: "operation replacement" }));
     await must("a healed quorum works again", () => world.get(members, name)?.row.duty === "decommissioned");
   }
   insist(cluster, ReplaceInstance.of(name, { attempt: world.get(cloudInstances, name)?.row.attempt ?? 1 }));
