@@ -30,21 +30,22 @@ const askMs = 4_000;
 /** A member that has answered once is at least that far, so its further answers need no quorum. */
 const fromItsRows = { query: { consistency: "stale" }, timeoutMs: askMs } as const;
 
-/** Asks all at once, because a dead host is silent. The first current answer wins, or else the member that has applied most. */
+/**
+ * Asks all at once, and only those that answer for the quorum's word, so that silent hosts cost one timeout at most. The first current answer
+ * wins, or else the member that has applied most.
+ */
 export async function findAnsweringMember(connection: Connection): Promise<AnsweringMember> {
-  const ask = (isCurrent: boolean) =>
-    connection.context.endpoints.map(async (endpoint) => {
-      const api = connection.member(endpoint);
-      return {
-        endpoint,
-        api,
-        isCurrent,
-        cluster: await clientOf(api).cluster.get(isCurrent ? { timeoutMs: askMs } : fromItsRows),
-      };
-    });
-  const current = await Promise.any(ask(true)).catch(() => null);
+  const asked = connection.context.endpoints.map(async (endpoint) => {
+    const api = connection.member(endpoint);
+    return { endpoint, api, isCurrent: false, cluster: await clientOf(api).cluster.get(fromItsRows) };
+  });
+  const confirmed = asked.map(async (answer) => {
+    const member = await answer;
+    return { ...member, isCurrent: true, cluster: await clientOf(member.api).cluster.get({ timeoutMs: askMs }) };
+  });
+  const current = await Promise.any(confirmed).catch(() => null);
   if (current !== null) return current;
-  const ends = await Promise.allSettled(ask(false));
+  const ends = await Promise.allSettled(asked);
   const answers = ends.flatMap((end) => (end.status === "fulfilled" ? [end.value] : []));
   const [newest] = answers.toSorted((a, b) => b.cluster.index - a.cluster.index);
   if (newest !== undefined) return newest;
