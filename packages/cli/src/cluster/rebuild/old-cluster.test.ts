@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, it, onTestFinished } from "vitest";
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
-import { findLivingMembers } from "./old-cluster.ts";
+import { findLivingMembers, isResumable } from "./old-cluster.ts";
 
 const recovery = { name: "home", clusterSecret: "s".repeat(40), endpoints: [] };
 const member = { clusterId: "c".repeat(32), role: "member", name: "n1", hosts: [], days: 1 } as const;
@@ -27,4 +27,13 @@ it.each([
   await once(server.listen(0, "127.0.0.1"), "listening");
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   expect(await findLivingMembers(recovery, [address], home)).toEqual(lives ? [address] : []);
+});
+
+it("a rebuild that has made no node does not go on once the old cluster answers again", () => {
+  const living = ["192.0.2.11:7400"];
+  const failedEarly = { state: "forming", identity: null } as const;
+  expect(isResumable(failedEarly, true, [])).toBe(true);
+  expect(isResumable(failedEarly, true, living)).toBe(false);
+  expect(isResumable(null, true, living)).toBe(false);
+  expect(isResumable({ state: "forming", identity: { clusterId: member.clusterId, nodes: [] } }, true, living)).toBe(true);
 });

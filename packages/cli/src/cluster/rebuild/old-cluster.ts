@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { claimedClusterName, readServerCertificate } from "@aether/node/internal/cluster/client/server-certificate";
 import { forgetCluster, readContexts } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
+import type { Journal } from "../../base/home/journal.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Recovery } from "../recovery-file/format.ts";
@@ -23,6 +24,20 @@ export async function findLivingMembers(
   const all = [...new Set([...endpoints, ...addresses, ...known])];
   const answers = await Promise.all(all.map((address) => isMemberAt(address, name)));
   return all.filter((_, at) => answers[at]);
+}
+
+/** Whether this run goes on with an unfinished rebuild, which has left this journal. The living members then count as the new cluster's. */
+export function isResumable(
+  journal: Pick<Journal, "state" | "identity"> | null,
+  isSameFile: boolean,
+  living: readonly string[],
+): boolean {
+  // The rebuild has made no node yet, so a member that answers is one of the old cluster.
+  if (journal?.identity == null) return living.length === 0;
+  // While the cluster forms, other hosts correct the first run.
+  if (journal.state !== "ready") return true;
+  // A ready cluster that does not answer has been lost again.
+  return isSameFile && living.length > 0;
 }
 
 /** A member that lives has newer data than any backup, and two clusters would write to the same repositories. */

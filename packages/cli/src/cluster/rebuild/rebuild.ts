@@ -32,7 +32,7 @@ import { Steps } from "../provision/steps.ts";
 import type { Recovery } from "../recovery-file/format.ts";
 import { choosePlace, fetchBackedUpCluster, readRecoveryFile, type BackedUpCluster } from "../recovery-file/read.ts";
 import { chooseSections, renderWithSecrets, saveSecrets, type Sections } from "./new-file.ts";
-import { findLivingMembers, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
+import { findLivingMembers, isResumable, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 
@@ -95,9 +95,7 @@ async function beginOrResume(
   const text = await renderWithSecrets(sections, recovery);
   const begun = await readIfThere(file);
   const living = await findLivingMembers(recovery, old.addresses, shell.home);
-  const isForming = begun !== null && (await readJournal(folder.journal))?.state !== "ready";
-  // While the cluster forms, other hosts correct the first run. A ready one that does not answer has been lost again.
-  if (isForming || (begun === text && living.length > 0)) {
+  if (begun !== null && isResumable(await readJournal(folder.journal), begun === text, living)) {
     await confirm(shell, `this goes on with the unfinished rebuild of ${recovery.name}`, call.switched("yes"));
   } else {
     refuseLivingCluster(recovery.name, living);
