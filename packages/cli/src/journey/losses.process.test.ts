@@ -124,6 +124,6 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("alert receiver list")).not.toContain("restored");
     expect(await aether("node show n2")).toContain("disk=fast");
     await aether("backup create");
-    await aether("backup push --force");
+    await aether("backup push");
   });
 });

@@ -17,6 +17,29 @@ async function cut(repository: Repository, keep: number): Promise<void> {
 }
 const trees = (dir: string): string[] => git(dir, "log", "--format=%T %at %s", "main").trim().split("\n");
 
+it.each(["server", "folder"])(
+  "another history is appended at a %s that refuses forced pushes",
+  { timeout: 60_000 },
+  async (kind) => {
+    const { dir, remote: server } = await served();
+    const remote = kind === "server" ? server : { url: dir, credentials: null };
+    git(dir, "config", "receive.denyNonFastForwards", "true");
+    await push(await backups(1), remote, soon);
+    foreign(dir);
+    const old = trees(dir);
+    const repository = await backups(3);
+    expect(await push(repository, remote, { ...soon, before: null })).toMatchObject({ kind: "diverged" });
+    const first = await push(repository, remote, { ...soon, before: null, append: true });
+    if (!first.ok) throw new Error(first.why);
+    const before = { commit: first.pushed, as: first.as };
+    expect(await push(repository, remote, { ...soon, before, append: true })).toMatchObject({ as: first.as, objects: 0 });
+    await more(repository, 3, 2);
+    expect(await push(repository, remote, { ...soon, before })).toMatchObject({ ok: true });
+    expect(trees(dir)).toEqual([...trees(repository.dir), ...old]);
+    expect(fsck(dir)).toBe("");
+  },
+);
+
 describe("a history that was cut", { timeout: 60_000 }, () => {
   it("goes to a new server under other names, and on from there", async () => {
     const { dir, remote } = await served();

@@ -27,6 +27,8 @@ export interface Asked {
   /** Further commits that the remote is known to have. */
   readonly known: () => Promise<ReadonlySet<Oid>>;
   readonly force: boolean;
+  /** Commits that were never ours stay, and copies of ours follow them. */
+  readonly append?: boolean;
   /** The last push to this remote, null for none. Undefined: the caller does not record pushes, so commits must keep their ids. */
   readonly before: PushedBefore | null | undefined;
   /** Whether the remote accepts a shallow history. */
@@ -34,7 +36,7 @@ export interface Asked {
   readonly steps: Steps;
 }
 
-/** Rejects with {@link Diverged} where the other one has commits that were never ours, unless that is forced. */
+/** Rejects with {@link Diverged} where the other one has commits that were never ours, unless the push appends or is forced. */
 export async function lineFor(asked: Asked): Promise<Line> {
   const { repository, head, where, theirs, force, before, takesCut } = asked;
   const onward = await findCommitsAhead(repository, head, (oid) => oid === theirs);
@@ -42,6 +44,7 @@ export async function lineFor(asked: Asked): Promise<Line> {
   if (theirs !== null) {
     const line = await lineOnCopy(asked, theirs, onward);
     if (line !== null && before !== undefined) return line;
+    if (asked.append === true && before !== undefined) return { ...onward, copied: { parent: theirs } };
     if (!force) throw line === null ? new Diverged(where, theirs) : new Refused(`${where} ${withoutNames}`);
   }
   const known = theirs === null ? new Set<Oid>() : await asked.known();

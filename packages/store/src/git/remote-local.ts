@@ -35,6 +35,7 @@ export async function pushLocal(
   force: boolean,
   transfer: Transfer,
   before?: HowToPush["before"],
+  append = false,
 ): Promise<Sent> {
   const { other, config } = await openOrMake(dir);
   const theirs = await other.head();
@@ -45,7 +46,7 @@ export async function pushLocal(
     return all;
   };
   const { steps, signal } = transfer;
-  const line = await lineFor({ repository, head, where: dir, theirs, known, force, before, takesCut: true, steps });
+  const line = await lineFor({ repository, head, where: dir, theirs, known, force, append, before, takesCut: true, steps });
   if (theirs !== null && line.commits.length === 0 && line.copied !== null)
     return { pushed: head, as: theirs, objects: 0, bytes: 0 };
   if (theirs !== null && isYes(config.get("receive.denynonfastforwards")) && !isFastForward(line, theirs))

@@ -25,6 +25,7 @@ const wanted = ["report-status", "side-band-64k", "quiet", "object-format=sha1"]
 
 export interface HowToPush {
   readonly force: boolean;
+  readonly append?: boolean;
   /** The last push to this remote; undefined: nobody remembers it. */
   readonly before: PushedBefore | null | undefined;
 }
@@ -41,6 +42,7 @@ export async function pushHttp(
   force: boolean,
   transfer: Transfer,
   before?: HowToPush["before"],
+  append = false,
 ): Promise<Sent> {
   const { remote, advertised } = await askForRefs(asked, service);
   const theirs = advertised.refs.get(branch) ?? null;
@@ -49,7 +51,7 @@ export async function pushHttp(
   if (!advertised.capabilities.has("report-status")) throw new Refused(`${where} does not say how a push went`);
   const known = (): Promise<ReadonlySet<Oid>> => Promise.resolve(new Set(advertised.refs.values()));
   const { steps } = transfer;
-  const line = await lineFor({ repository, head, where, theirs, known, force, before, takesCut: false, steps });
+  const line = await lineFor({ repository, head, where, theirs, known, force, append, before, takesCut: false, steps });
   if (theirs !== null && line.commits.length === 0) return { pushed: head, as: theirs, objects: 0, bytes: 0 };
   // Not in the system's temporary folder, which may be in memory, nor among the packs, which are all copied to the other members.
   const dir = await mkdtemp(join(repository.dir, outgoing));

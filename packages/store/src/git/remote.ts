@@ -51,6 +51,8 @@ export interface RemoteOptions {
 export interface PushOptions extends RemoteOptions {
   /** Also over commits that are not ours, which are lost there then. */
   readonly force?: boolean;
+  /** Also after commits that are not ours, which stay. Ours have other ids there from then on, so this needs `before`. */
+  readonly append?: boolean;
   /**
    * What the last push to this remote gave, null for none. Left out by whoever does not remember it: then a history that was cut is pushed as
    * it is, which most servers refuse.
@@ -84,7 +86,7 @@ export async function push(repository: Repository, remote: Remote, options: Push
   const done = await outcome(remote, options, async (place, transfer) => {
     for (let tries = 0; ; tries++) {
       // Force only the first try: it must not overwrite a push that arrived meanwhile.
-      const how = { force: options.force === true && tries === 0, before: options.before };
+      const how = { force: options.force === true && tries === 0, append: options.append === true, before: options.before };
       try {
         return { ok: true, ...(await pushOnce(repository, place, how, transfer)) } as const;
       } catch (error) {
@@ -103,8 +105,8 @@ async function pushOnce(repository: Repository, place: string | HttpRemote, how:
   await repository.refresh();
   const head = await repository.head();
   if (head === null) throw new Refused("there is no backup yet that could be pushed");
-  if (typeof place !== "string") return pushHttp(repository, place, head, how.force, transfer, how.before);
-  return inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before), repository.dir);
+  if (typeof place !== "string") return pushHttp(repository, place, head, how.force, transfer, how.before, how.append);
+  return inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before, how.append), repository.dir);
 }
 
 /**

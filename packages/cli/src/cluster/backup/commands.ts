@@ -111,6 +111,7 @@ const actionCommands: readonly CommandSpec[] = [
     summary: "Push the commits to the remote of [backup] now",
     examples: [
       { line: "aether backup push", about: "after the remote could not be reached, for instance" },
+      { line: "aether backup push --append", about: "go on after a lost cluster's commits" },
       { line: "aether backup push --force", about: "replace the remote's history" },
     ],
     args: [],
@@ -120,6 +121,7 @@ const actionCommands: readonly CommandSpec[] = [
         kind: "switch",
         about: "push even if the remote has diverged; its own commits are lost",
       },
+      { name: "append", kind: "switch", about: "push even if the remote has diverged; its own commits stay" },
       timeout("how long it may take (10m)"),
     ],
     outputs: tableAndJson,

@@ -22,6 +22,7 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { orNull } from "../../base/placement/read.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -41,6 +42,8 @@ export type DrillSource = { readonly cluster: string } | { readonly place: Backu
 export interface Drilled {
   /** 40 hex digits. */
   readonly commit: string;
+  /** The cluster that made the commit. Absent if its manifest is damaged. */
+  readonly clusterId?: string | undefined;
   /** The desired state came back byte for byte, except for what is bound to the original cluster, such as its nodes. */
   readonly sound: boolean;
   /** Things that were compared. */
@@ -120,6 +123,7 @@ export class DrillCluster {
     call: Invocation,
   ): Promise<Omit<Drilled, "tookMs">> {
     const { reader, commit } = await this.open(source, connection);
+    const clusterId = (await orNull(reading(() => reader.manifest(commit))))?.cluster.id;
     try {
       const file = join(this.folder, "cluster.toml");
       await writeFile(file, toml);
@@ -131,7 +135,11 @@ export class DrillCluster {
       );
       const made = await this.backUp();
       const again = await BackupReader.open(join(this.cluster.nodes, "n1", "data", "backup.git"), registry);
-      const state = { commit, ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)) };
+      const state = {
+        commit,
+        clusterId,
+        ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)),
+      };
       if (!state.sound || !("recovery" in source)) return state;
 
       const shell = { ...this.shell, home: join(this.folder, volumesHome) };
@@ -144,7 +152,7 @@ export class DrillCluster {
       return { ...state, ...restored, sound: faults.length === 0, why: faults.join("; ") };
     } catch (error) {
       if (!(error instanceof Failure) || error.code === exit.interrupted) throw error;
-      return { commit, sound: false, things: 0, why: error.message };
+      return { commit, clusterId, sound: false, things: 0, why: error.message };
     }
   }
 

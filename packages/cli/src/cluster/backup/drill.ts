@@ -90,14 +90,16 @@ async function inThrowAwayCluster(call: Invocation, shell: Shell, source: DrillS
   }
 }
 
-/** Records the result in the context's cluster, and says whether it did. A drill of another repository counts if the cluster has its commit. */
+/** Says whether the context's cluster has recorded the result. A drill of another repository counts if the cluster made or has its commit. */
 async function record(call: Invocation, shell: Shell, source: DrillSource, drilled: Drilled): Promise<boolean> {
   const { commit, sound, things, tookMs } = drilled;
   const body = { commit, sound, things, tookMs: Math.round(tookMs), why: drilled.why.slice(0, whyCharsMax) };
   try {
     const connection = await connect(call, shell);
     try {
-      if ("place" in source) await clientOf(connection.api).backups.show(commit);
+      // The cluster's own commits may have other ids at its remote.
+      if ("place" in source && drilled.clusterId !== connection.context.cluster.id)
+        await clientOf(connection.api).backups.show(commit);
       await clientOf(connection.api).backups.drill({ body, idempotencyKey: randomUUID() });
       return true;
     } finally {

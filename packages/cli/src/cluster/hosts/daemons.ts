@@ -37,9 +37,7 @@ export async function startDaemons(
         `aether node replace ${name} --host ${host?.name}`,
       );
     if (instance.rawState === "unreachable") {
-      const hint =
-        `switch the machine on: its node starts with it. If it is lost for good: aether node recover ${name}\n` +
-        "      or, if most members are: aether cluster recover";
+      const hint = adviseOnSilentHost(name, instances);
       throw new Failure(exit.notReady, `${name} cannot be started: ${instance.facts["silence"]}`, hint);
     }
     report(`starting ${name}`);
@@ -59,6 +57,18 @@ export async function startDaemons(
     }
   });
   return [...started, ...agents].flat();
+}
+
+function adviseOnSilentHost(node: string, instances: readonly Instance[]): string {
+  if (instances.every((one) => isAgentInstallation(one) || one.rawState === "unreachable"))
+    return (
+      "no member's host answers: check your network, and switch the machines on\n" +
+      "      if all are lost for good, with the recovery file and each new host: aether cluster rebuild FILE --host HOST"
+    );
+  return (
+    `switch the machine on: its node starts with it. If it is lost for good: aether node recover ${node}\n` +
+    "      or, if most members are: aether cluster recover"
+  );
 }
 
 const start = (hosts: HostInstances, { id, rawState }: Instance): Promise<void> =>

@@ -1,6 +1,7 @@
 /**
- * `aether cluster rebuild FILE`: a bootstrap from the backup, then the restore of the volumes, then the wait for visitors. Each part finds out
- * what an earlier run has done. The cluster file that this command writes stays until all serves, and so marks a rebuild as unfinished.
+ * `aether cluster rebuild FILE`: a bootstrap from the backup, then the restore of the volumes, the wait for visitors, and the first push.
+ * Each part finds out what an earlier run has done. The cluster file that this command writes stays until all serves,
+ * and so marks a rebuild as unfinished.
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,8 +18,9 @@ import { renderLooseEnds } from "../../base/repository/not-restored.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
@@ -38,14 +40,13 @@ import { readActiveAgents } from "../../base/nodes/roster.ts";
 
 /** New hosts have yet to fetch every image. */
 const servingMs = 600_000;
+const pushMs = 600_000;
 
-const lastSteps: readonly LooseEnd[] = [
-  { what: "the addresses: point your DNS names at the new entrances", command: "aether ingress list" },
-  {
-    what: "the remote takes no new backup until you replace the old cluster's; check your data first",
-    command: "aether backup push --force",
-  },
-];
+const pointNames: LooseEnd = { what: "the addresses: point your DNS names at the new entrances", command: "aether ingress list" };
+const appendByHand: LooseEnd = {
+  what: "the remote takes no backup of the new cluster yet",
+  command: "aether backup push --append",
+};
 
 export const run: Run = async (call, shell) => {
   const recovery = await readRecoveryFile(call.arg("file"), shell);
@@ -62,7 +63,10 @@ export const run: Run = async (call, shell) => {
 
   const steps = new Steps(shell, true);
   const asked = { file, from, waitMs: call.duration("timeout") ?? null, rollback: false, ignored: call.texts("ignore-check") };
-  await bootstrapCluster(asked, shell, steps);
+  const isOnOldHosts = sections.hosts !== undefined && call.texts("host").length === 0 && call.text("cluster-file") === undefined;
+  await bootstrapCluster(asked, shell, steps).catch((error: unknown) => {
+    throw isOnOldHosts && error instanceof Failure ? suggestNewHosts(error) : error;
+  });
   for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
   shell.err(steps.hostSummary);
   await noteInheritedAgents(shell, name);
@@ -74,6 +78,11 @@ export const run: Run = async (call, shell) => {
   await rm(file);
   return exit.done;
 };
+
+function suggestNewHosts({ code, message, hint, reason }: Failure): Failure {
+  const advice = "these are the old cluster's hosts; for new ones, add --host USER@ADDRESS for each";
+  return new Failure(code, message, `${advice}\n      ${hint}`, reason);
+}
 
 function formatPlan({ row, commit, at }: BackedUpCluster, { cluster, cloud, hosts }: Sections): string {
   const place = hosts?.map(({ address }) => address).join(", ") ?? `provider ${cloud.provider}`;
@@ -122,9 +131,15 @@ async function restoreApplications(session: Session, { journal }: Steps, old: Ba
   const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
   await resumeReceivers(api);
   shell.err(await askForSuspendedSources(api));
+  // While something is missing, the old cluster's last commit stays the newest, so that another attempt begins from it too.
+  const isPushed = notBack.length === 0 && down.length === 0 && (await continueBackups(session));
+  const lastSteps = isPushed ? [pointNames] : [pointNames, appendByHand];
 
+  // An interrupted run may have restored them all.
+  const restored =
+    volumes.length === 0 ? "no volume is left to restore" : `${counted(volumes.length - notBack.length, "volume")} restored`;
   const lines = [
-    `${journal.name} is rebuilt: ${counted(volumes.length - notBack.length, "volume")} restored${await describeServing(api)}`,
+    `${journal.name} is rebuilt: ${restored}${await describeServing(api)}`,
     ...lastSteps.map(({ what, command }) => `next: ${what}\n  ${command}`),
   ];
   printResult(
@@ -134,6 +149,21 @@ async function restoreApplications(session: Session, { journal }: Steps, old: Ba
     lines.join("\n"),
   );
   requireAllBack(notBack, down);
+}
+
+/** The old cluster's commits stay at the remote. A failure only warns, because the rebuild may have used a copy of a remote that is lost too. */
+async function continueBackups({ api, call, shell }: Session): Promise<boolean> {
+  const timeoutMs = call.duration("timeout") ?? pushMs;
+  shell.err("pushing the first backup of the new cluster\n");
+  try {
+    await clientOf(api).backups.trigger({ body: {}, timeoutMs });
+    await clientOf(api).backups.push({ body: { append: true }, timeoutMs });
+    return true;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    shell.err(`warning: ${printable(error.message)}\n`);
+    return false;
+  }
 }
 
 /**

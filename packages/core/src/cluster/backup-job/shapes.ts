@@ -280,5 +280,8 @@ export const RestoreRequest = named(
   "RestoreRequest",
   Schema.Struct({ ...source, plan: Schema.optionalKey(digest), ...consentFields }),
 );
-export const PushRequest = named("PushRequest", Schema.Struct({ force: Schema.optionalKey(Schema.Boolean) }));
+export const PushRequest = named(
+  "PushRequest",
+  Schema.Struct({ force: Schema.optionalKey(Schema.Boolean), append: Schema.optionalKey(Schema.Boolean) }),
+);
 export const DrillRequest = named("DrillRequest", Schema.Struct(drill));

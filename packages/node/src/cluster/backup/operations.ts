@@ -247,13 +247,16 @@ export async function triggerBackup(d: BackupDeps, asked: Asked, cause: string):
   return reject("deadline", message, "aether backup list shows it when it is there");
 }
 
-export async function pushBackup(d: BackupDeps, force: boolean): Answer<typeof shapes.PushAnswer> {
+export async function pushBackup(d: BackupDeps, force: boolean, append = false): Answer<typeof shapes.PushAnswer> {
+  if (force && append)
+    return reject("invalid", "a push cannot both replace the remote's commits and keep them", "choose force or append");
   const { remote } = d.backups.settings;
   if (remote === null) return reject("conflict", "there is no remote to push to", "give [backup] remote in cluster.toml");
   const behind = await d.backups.newest(fetchMs);
-  // Pushing an outdated repository is harmless, but forcing it could replace newer commits at the remote.
+  // Pushing an outdated repository is harmless, but forcing it could replace newer commits at the remote, and appending bury them.
   if (behind !== null && force) return lacking("a forced push", behind);
-  const pushed = await d.backups.pushNow(force);
+  if (behind !== null && append) return lacking("a push that appends", behind);
+  const pushed = await d.backups.pushNow(force, append);
   if (pushed.ok) {
     const { pushed: commit, as } = pushed;
     return { index: d.store.applied, commit, ...(as === commit ? {} : { as }), remote, forced: force };

@@ -79,6 +79,18 @@ describe("a push", () => {
     expect(desk.asked).toEqual([false, false]);
   });
 
+  it("waits out no pause once a person's push has succeeded", async () => {
+    const desk = new Desk();
+    desk.record("a");
+    await desk.pass(1_000);
+    desk.taken("a", "c");
+    await desk.pusher.push(false, true);
+    desk.record("b");
+    desk.taken("b", "d");
+    await desk.pass(200);
+    expect(desk.row.pushed).toMatchObject({ commit: commit("b") });
+  });
+
   it("that is not taken is told once for each reason, and tried again with pauses that grow", async () => {
     const desk = new Desk();
     desk.record("a");

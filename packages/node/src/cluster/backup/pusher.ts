@@ -17,7 +17,7 @@ export interface PusherOptions {
   /** The repository's, for hints. */
   readonly dir: string;
   readonly store: Pick<EventStore, "world" | "role">;
-  readonly push: (how: Pick<PushOptions, "force" | "before">) => Promise<Pushed>;
+  readonly push: (how: Pick<PushOptions, "force" | "append" | "before">) => Promise<Pushed>;
   readonly submit: (command: Command) => Promise<Answer>;
   readonly log: Log;
   /** Monotonic milliseconds. */
@@ -27,7 +27,8 @@ export interface PusherOptions {
 const failedMs = [5_000, 600_000] as const;
 
 const hints = {
-  diverged: "the remote has commits that are not of this line: look at it; aether backup push --force replaces them",
+  diverged:
+    "the remote has commits that are not of this line: look at it; aether backup push --force replaces them, and --append keeps them",
   refused: "look at [backup] remote, remote_user and remote_token; it is tried again by itself",
   unreachable: "it is tried again by itself",
   untrusted: "[backup] remote_ca names a file with the certificate of the authority that signed it; it is tried again by itself",
@@ -43,6 +44,8 @@ export class Pusher {
   readonly #failed = new BackOff(...failedMs);
   /** The recorded commit that is at the remote as far as this leader knows. */
   #done: string | null = null;
+  /** The log index of the newest receipt of a push that this leader has seen. */
+  #receiptIndex: number | undefined;
   /** Whether a call of `look` is waiting for its push. */
   #isPollPushing = false;
   /** The push under way, and the log's index that its backup covers. There is one at a time: a large one may take hours. */
@@ -62,6 +65,9 @@ export class Pusher {
     }
     const { last, pushed, pushFailed } = backupsOf(world);
     if (remote === null || last === null || this.#isPollPushing) return;
+    // Another member's push has shown that the remote takes backups again.
+    if (pushed?.index !== this.#receiptIndex) this.#failed.done();
+    this.#receiptIndex = pushed?.index;
     const isAtRemote = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
     if (isAtRemote || this.#done === last.commit) return;
     if (!this.#failed.over(now())) return wakeIn?.(this.#failed.until - now());
@@ -81,22 +87,22 @@ export class Pusher {
   }
 
   /** Pushes now, or joins a running push of the same backup, and records what came of it. Any member may: all have the same repository. */
-  async push(force: boolean): Promise<Pushed> {
+  async push(force: boolean, append = false): Promise<Pushed> {
     const upTo = backupsOf(this.#options.store.world).last?.upTo ?? 0;
     while (this.#running !== null) {
       const { result } = this.#running;
-      if (this.#running.upTo >= upTo && (this.#running.force || !force)) return result;
+      if (this.#running.upTo >= upTo && (this.#running.force || !force) && !append) return result;
       await result;
     }
-    const result = this.#push(force).finally(() => (this.#running = null));
+    const result = this.#push(force, append).finally(() => (this.#running = null));
     this.#running = { force, upTo, result };
     return result;
   }
 
-  async #push(force: boolean): Promise<Pushed> {
+  async #push(force: boolean, append: boolean): Promise<Pushed> {
     const { cluster, remote, dir, push, submit, log } = this.#options;
     if (remote === null) throw new Error("there is no remote to push to");
-    const result = await push({ force, ...this.#before(remote) });
+    const result = await push({ force, append, ...this.#before(remote) });
     const { last } = backupsOf(this.#options.store.world);
     if (result.ok) {
       // `as` is the commit's id at the remote. It differs where the history was cut off here, since copies of the commits are pushed then.

@@ -62,7 +62,7 @@ export interface BackupService {
   /** One token for each request that is reading the repository, so that their number can be limited. */
   readonly readings: Set<symbol>;
   /** Pushes from this member, whoever leads. Call it only if a remote is configured. */
-  pushNow(force: boolean): Promise<Pushed>;
+  pushNow(force: boolean, append?: boolean): Promise<Pushed>;
   /** Resolves when nothing of it touches the store any more. */
   stop(): Promise<void>;
 }
@@ -127,7 +127,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
     newest: (withinMs) => catchUp.newest(withinMs),
     moments,
     readings: new Set(),
-    pushNow: (force) => pusher.push(force),
+    pushNow: (force, append) => pusher.push(force, append),
     stop: async () => {
       ending.abort();
       moments.forget();

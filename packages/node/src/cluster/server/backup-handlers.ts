@@ -26,7 +26,7 @@ export function backupHandlers(): Handler<BackupDeps>[] {
     handle(routes.verify, (d, { payload }) => verifyBackup(d, payload.commit)),
     handleLong(routes.plan, async (d, { payload }) => withLong("things", await planRestoration(d, payload))),
     handle(routes.restore, (d, request) => restoreBackup(d, request, request.payload)),
-    handle(routes.push, (d, { payload }) => pushBackup(d, payload.force === true)),
+    handle(routes.push, (d, { payload }) => pushBackup(d, payload.force === true, payload.append)),
     ...repositoryHandlers(),
   ];
 }
