@@ -50,6 +50,7 @@ export const clientRoutes = {
     add: "POST /v1/operators",
     revoke: "POST /v1/operators/{name}/revoke",
     setAdmin: "PUT /v1/operators/{name}/admin",
+    machineLogin: "POST /v1/machine-login",
     renew: "POST /v1/certificate/renew",
   },
   upgrades: {

@@ -36,6 +36,8 @@ import { RepositoryHome } from "../cluster/backup/repository-home.ts";
 import { repositoryFolder } from "../cluster/backup/service.ts";
 import { repositoryHandlers } from "../cluster/server/backup-handlers.ts";
 import { downloadHandler } from "../workloads/artifacts/handlers.ts";
+import { machineLoginHandler } from "../identity/operator/handlers.ts";
+import type { MachineLoginDeps } from "../identity/operator/machine-login.ts";
 
 export interface StaleServices {
   readonly reads: WorldParts;
@@ -45,6 +47,7 @@ export interface StaleServices {
   /** With these two, `aether backup download` works. */
   readonly repository: RepositoryHome;
   readonly artifacts: ArtifactFolder;
+  readonly machineLogin: MachineLoginDeps;
   /** Resolves when the port for agents is free again. */
   stop(): Promise<void>;
 }
@@ -52,7 +55,14 @@ export interface StaleServices {
 const noQuorum = reject("no_leader", "this member has restarted, and reaches no quorum");
 const { logs, exec, relay } = accessRoutes.routes;
 const downloadRoutes = [...Object.values(repositoryRoutes.routes), downloadHandler.route];
-const staleRoutes: ReadonlySet<unknown> = new Set([verdictRoutes.routes.get, logs, exec, relay, ...downloadRoutes]);
+const staleRoutes: ReadonlySet<unknown> = new Set([
+  verdictRoutes.routes.get,
+  logs,
+  exec,
+  relay,
+  machineLoginHandler.route,
+  ...downloadRoutes,
+]);
 
 /** Whether the stale services answer this call. Every other request is refused as `not_ready`, which sends a client on to the next member. */
 export function isServedStale({ route, url }: Call): boolean {
@@ -68,6 +78,7 @@ export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>
     ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, sight: observer })),
     ...provide(accessHandlers(), ({ access }: StaleServices) => access),
     ...provide(repositoryHandlers(), ({ repository }: StaleServices) => ({ backups: { home: repository, writes: false } })),
+    ...provide([machineLoginHandler], ({ machineLogin }: StaleServices) => machineLogin),
     // No other member could replace a damaged copy, so only the client checks the digest.
     ...provide([downloadHandler], ({ artifacts }: StaleServices) => ({ folder: artifacts, recheck: () => undefined })),
   ];
@@ -119,6 +130,7 @@ export function startStaleServices(
     observer,
     repository: new RepositoryHome(repositoryFolder({ settings: d.settings.settings.backup, dataDir, node: node.name })),
     artifacts: new ArtifactFolder(dataDir),
+    machineLogin: { configuration: d.configuration, store, log: d.log },
     stop: async () => {
       access.stop();
       (await port)?.();

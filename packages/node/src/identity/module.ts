@@ -4,7 +4,7 @@ import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import { loginHandlers } from "./login/handlers.ts";
 import { LoginService } from "./login/service.ts";
-import { operatorHandlers } from "./operator/handlers.ts";
+import { machineLoginHandler, operatorHandlers } from "./operator/handlers.ts";
 import { agentMoves } from "./rotation/agent-moves.ts";
 import { RotationService } from "./rotation/service.ts";
 
@@ -33,5 +33,6 @@ export const identityModule = defineModule({
   handlers: (serve) => {
     serve(loginHandlers, (s) => ({ ...s.operations, lookUpSecret: s.lookUpSecret }));
     serve(operatorHandlers, (s) => ({ ...s.operations, authority: () => s.daemon.tls.authority() }));
+    serve([machineLoginHandler], ({ store, log, daemon }) => ({ store, log, configuration: daemon.configuration }));
   },
 });

@@ -14,7 +14,7 @@ import { Logins } from "@aether/cloud/internal/hosts/logins";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { deriveCaKey } from "@aether/node/internal/base/pki/cluster-ca";
-import { certifySshKey, sshKeyFromSeed } from "@aether/node/internal/base/pki/ssh-keys";
+import { certifySshKey, sshKeyFromSeed, type SshKey } from "@aether/node/internal/base/pki/ssh-keys";
 import { deriveRenewedHostKey } from "@aether/node/internal/cluster/enrollment/join-token";
 import { loginUser, readHostKey } from "@aether/node/internal/cluster/enrollment/machine-login";
 import type { ClusterFolder } from "../home/home.ts";
@@ -38,6 +38,13 @@ export interface CloudHosts {
   readonly close: () => Promise<void>;
 }
 
+interface Given {
+  readonly instances?: readonly Instance[];
+  readonly secret?: Redacted;
+  /** In place of the secret: gets the key's certificate from somebody who has it. */
+  readonly certify?: (key: SshKey) => Promise<string>;
+}
+
 /** Longer than any command, and than the error of a clock that is set to local time. */
 const certificateMs = 24 * 3_600_000;
 
@@ -46,12 +53,18 @@ export async function openCloudHosts(
   journal: KnownCluster,
   folder: ClusterFolder,
   shell: Pick<Shell, "env" | "home">,
-  given: { readonly instances?: readonly Instance[]; readonly secret?: Redacted } = {},
+  given: Given = {},
 ): Promise<CloudHosts> {
   const { cloud } = journal;
   if (cloud === undefined) throw new Error(`${journal.name} is in no cloud`);
   const list = async () => provider((await providerFor(journal, folder, shell)).compute.list(ownLabels(journal)));
-  const secret = given.secret ?? (await findCloudSecret(journal, folder, shell));
+  const key = sshKeyFromSeed(randomBytes(32));
+  let { secret } = given;
+  let certificate = await given.certify?.(key);
+  if (certificate === undefined) {
+    secret ??= await findCloudSecret(journal, folder, shell);
+    certificate = certifySshKey(deriveCaKey(reveal(secret), journal.name), key, loginUser, Date.now() + certificateMs);
+  }
   const instances = given.instances ?? (await list());
   const machines = instances.map((instance) => ({ host: toHost(instance, cloud.nodePort), instance }));
 
@@ -59,8 +72,6 @@ export async function openCloudHosts(
   const files = mkdtempSync(join(/^[\w/.-]+$/.test(tmpdir()) ? tmpdir() : "/tmp", "aether-login-"));
   const removeFiles = (): void => rmSync(files, { recursive: true, force: true });
   process.once("exit", removeFiles);
-  const key = sshKeyFromSeed(randomBytes(32));
-  const certificate = certifySshKey(deriveCaKey(reveal(secret), journal.name), key, loginUser, Date.now() + certificateMs);
   writeFileSync(join(files, "key"), key.privateKey, { mode: 0o600 });
   writeFileSync(join(files, "key-cert.pub"), `${certificate}\n`);
   writeFileSync(join(files, "known_hosts"), machines.flatMap((machine) => knownHostLines(machine, secret)).join(""));
@@ -93,7 +104,7 @@ export function requireLogin({ host, instance }: CloudHost): string {
   );
 }
 
-function toHost(instance: Instance, nodePort: number): Host {
+export function toHost(instance: Instance, nodePort: number): Host {
   const address = reachableAt(instance, nodePort) ?? "";
   const ip = parseAddress(address)?.host;
   return {
@@ -109,9 +120,10 @@ function toHost(instance: Instance, nodePort: number): Host {
 }
 
 /** The second key is for a machine whose renewal was interrupted before its label was changed. */
-function knownHostLines({ host, instance }: CloudHost, secret: Redacted): readonly string[] {
+function knownHostLines({ host, instance }: CloudHost, secret: Redacted | undefined): readonly string[] {
   if (host.login === null) return [];
-  const keys = [readHostKey(instance.labels), deriveRenewedHostKey(secret, instance.id).publicKey];
+  const keys = [readHostKey(instance.labels)];
+  if (secret !== undefined) keys.push(deriveRenewedHostKey(secret, instance.id).publicKey);
   return keys.map((key) => `${parseAddress(host.address)?.host} ${key}\n`);
 }
 

@@ -59,6 +59,7 @@ async function retireVolumes(dataDir: string, retired: string): Promise<void> {
 
 export const attachHint =
   "to manage a cluster's machines from here: aether cluster attach --login USER@ADDRESS\n" +
+  "      or in a cloud, as an admin with the vendor's credentials: aether cluster attach --vendor\n" +
   "      a local cluster's instances can only be managed where it was bootstrapped (AETHER_HOME)";
 
 /** The journal of a cluster that was bootstrapped from here, or attached. */

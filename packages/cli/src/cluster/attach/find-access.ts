@@ -1,28 +1,21 @@
 /** From a login or a secret to the cluster that it opens. A member's certificate names its cluster, and proves the secret. */
 import { loginPattern } from "@aether/core/internal/config/hosts-section";
 import { toHost } from "@aether/core/internal/config/hosts-settings";
-import { parseNodeFile } from "@aether/core/internal/config/node-file";
-import { addressText } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
-import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { clusterOfMember } from "@aether/node/internal/agent/link/keys";
 import { deriveCaKey } from "@aether/node/internal/base/pki/cluster-ca";
 import { claimedClusterName, readServerCertificate } from "@aether/node/internal/cluster/client/server-certificate";
 import { createPublicKey } from "node:crypto";
 import { givenEndpoint } from "../../base/context/connection.ts";
 import { chooseContext, readContexts, type Context } from "../../base/context/contexts.ts";
-import { onHosts, ownLogins } from "../../base/provider/hosts-access.ts";
+import { ownLogins } from "../../base/provider/hosts-access.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
-
-const readMemberScript = embed(import.meta.url, "./read-member.sh");
-
-interface Offered {
-  readonly secret: string;
-  readonly endpoints: readonly string[];
-}
+import { readRecoveryFile } from "../recovery-file/read.ts";
+import { readMember, type Offered } from "./read-member.ts";
+import { readThroughVendor } from "./through-vendor.ts";
 
 export interface ProvenAccess extends Offered {
   readonly cluster: Context["cluster"];
@@ -31,18 +24,32 @@ export interface ProvenAccess extends Offered {
 const connectMs = 5_000;
 
 export async function findAccess(call: Invocation, shell: Shell): Promise<ProvenAccess> {
+  const endpoint = givenEndpoint(call);
+  const { secret, endpoints } = await readOffer(call, shell);
+  if (endpoint !== undefined) return prove({ secret, endpoints: [endpoint] });
+  return prove({ secret, endpoints: endpoints.length > 0 ? endpoints : await knownEndpoints(call, shell) });
+}
+
+async function readOffer(call: Invocation, shell: Shell): Promise<Offered> {
   const login = call.text("login");
   const secretFile = call.text("secret-file");
-  const endpoint = givenEndpoint(call);
-  if (login !== undefined && secretFile === undefined) {
-    const { secret, endpoints } = await readFromMember(login, shell);
-    return prove({ secret, endpoints: endpoint === undefined ? endpoints : [endpoint] });
-  }
-  if (secretFile === undefined || login !== undefined)
-    throw usage("give either --login or --secret-file", "for example: aether cluster attach --login root@192.0.2.11");
-  const secret = (await readTextFile(secretFile, { what: "the cluster secret", bytesMax: 16 * 1024 })).trim();
-  if (secret === "") throw usage(`${secretFile} is empty`, "each member has the secret in /var/lib/aether/cluster-secret");
-  return prove({ secret, endpoints: endpoint === undefined ? await knownEndpoints(call, shell) : [endpoint] });
+  const recoveryFile = call.text("recovery-file");
+  if ([login, secretFile, recoveryFile, call.switched("vendor")].filter(Boolean).length !== 1)
+    throw usage(
+      "give one of --login, --recovery-file, --secret-file and --vendor",
+      "for example: aether cluster attach --login root@192.0.2.11",
+    );
+  if (login !== undefined) return readByLogin(login, shell);
+  if (secretFile !== undefined) return { secret: await readSecretFile(secretFile), endpoints: [] };
+  if (recoveryFile === undefined) return readThroughVendor(call, shell);
+  const { clusterSecret, endpoints } = await readRecoveryFile(recoveryFile, shell);
+  return { secret: clusterSecret, endpoints };
+}
+
+async function readSecretFile(path: string): Promise<string> {
+  const secret = (await readTextFile(path, { what: "the cluster secret", bytesMax: 16 * 1024 })).trim();
+  if (secret === "") throw usage(`${path} is empty`, "each member has the secret in /var/lib/aether/cluster-secret");
+  return secret;
 }
 
 async function knownEndpoints(call: Invocation, { home, env }: Shell): Promise<readonly string[]> {
@@ -51,31 +58,11 @@ async function knownEndpoints(call: Invocation, { home, env }: Shell): Promise<r
   return chooseContext(all, call.text("context"), env["AETHER_CONTEXT"]).endpoints;
 }
 
-async function readFromMember(login: string, { env }: Shell): Promise<Offered> {
+async function readByLogin(login: string, { env }: Shell): Promise<Offered> {
   if (!loginPattern.test(login)) throw usage("--login takes [USER@]ADDRESS", "for example --login root@192.0.2.11");
   const place = login.startsWith("ssh://") ? (URL.parse(login)?.hostname ?? "") : login.slice(login.lastIndexOf("@") + 1);
   const address = place.replaceAll(/[[\]]/g, "");
-  const printed = await onHosts(() =>
-    ownLogins(env).run(toHost({ address, login }, 1), "read the cluster secret", readMemberScript),
-  );
-  const [secret = "", text = ""] = printed.split("\n").map((line) => Buffer.from(line, "base64").toString().trim());
-  if (secret === "")
-    throw new Failure(
-      exit.notFound,
-      `${address} has no member of a cluster`,
-      "name a member's machine; an agent has no cluster secret",
-    );
-  const parsed = parseNodeFile(text);
-  if ("errors" in parsed)
-    throw new Failure(
-      exit.failed,
-      `this release cannot read /var/lib/aether/node.json on ${address}`,
-      "install the cluster's release here, or name another member",
-    );
-  const { listen, advertise, seeds } = parsed.ok;
-  // The login may be an alias of ssh, and the member's own daemon may be down.
-  const endpoints = [addressText({ host: address, port: listen.port }), advertise, ...seeds.map((seed) => seed.address)];
-  return { secret, endpoints: [...new Set(endpoints)] };
+  return readMember(ownLogins(env), toHost({ address, login }, 1));
 }
 
 /** The first endpoint that fits decides, because a former member may still answer for the cluster as it was before a recovery. */

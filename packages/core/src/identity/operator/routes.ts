@@ -84,6 +84,17 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     success: Written,
     command: (_world, { params, payload }) => SetAdmin.unparsed(params.name, payload),
   }),
+  machineLogin: route({
+    method: "POST",
+    path: "/v1/machine-login",
+    roles: ["operator"],
+    summary: "Certify an ssh key for the cluster's cloud machines",
+    description:
+      "Only for admins, and valid for ten minutes. `key` is a public Ed25519 key in hex. The vendor must show its first 60 digits as the label " +
+      "`aether-login-key` of this member's machine. It needs no quorum. From 0.8.0 on.",
+    payload: Schema.Struct({ key: Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/)) }),
+    success: Schema.Struct({ certificate: Schema.String }),
+  }),
   renew: route({
     method: "POST",
     path: "/v1/certificate/renew",

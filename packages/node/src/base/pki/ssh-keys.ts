@@ -48,7 +48,7 @@ export const sshPublicKey = (point: Buffer): string => `${algorithm} ${strings(a
 export const sshAuthority = (ca: string): string => `${caAlgorithm} ${authorityBlob(ca).toString("base64")}`;
 
 /** Lets `key` log in as `user` until `untilMs`, with a terminal and without forwarding. `caKey` is PEM. */
-export function certifySshKey(caKey: string, key: SshKey, user: string, untilMs: number): string {
+export function certifySshKey(caKey: string, key: Pick<SshKey, "point">, user: string, untilMs: number): string {
   const serial = uint64(0);
   // A new machine's clock may be far behind.
   const validAfter = uint64(0);

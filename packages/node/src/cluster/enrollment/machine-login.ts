@@ -31,6 +31,9 @@ export const hostKeyLabels = ({ point }: SshKey): Labels => ({
   [hostKeyLabel]: BigInt(`0x${point.toString("hex")}`).toString(36),
 });
 
+/** Whoever can put these on a member's machine has credentials that change the vendor's account. `key` is a public key in hex. */
+export const loginKeyLabels = (key: string): Labels => ({ "aether-login-key": key.slice(0, 60) });
+
 /** The public host key. Null for a machine without the login. */
 export function readHostKey(labels: Labels): string | null {
   const label = labels[hostKeyLabel] ?? "";

@@ -12,6 +12,7 @@ import { reissue } from "../../base/pki/reissue.ts";
 import { checkValidity } from "../../base/pki/validity.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { readPoint, submitAsMember, submitCommand, type Asked, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import type { MachineLoginDeps } from "./machine-login.ts";
 
 interface Deps extends OperationDeps {
   readonly cluster: { readonly id: string };
@@ -24,6 +25,15 @@ export const operatorHandlers: readonly Handler<Deps>[] = [
   handle(operatorRoutes.routes.add, (d, request) => add(d, request, request.payload)),
   handle(operatorRoutes.routes.renew, (d, { req }) => renew(d, req.socket as TLSSocket)),
 ];
+
+/** The code of the clouds is loaded only where it is used. */
+export const machineLoginHandler: Handler<MachineLoginDeps> = handle(
+  operatorRoutes.routes.machineLogin,
+  async (d, { caller, payload }) => {
+    const { certifyMachineLogin } = await import("./machine-login.ts");
+    return certifyMachineLogin(d, caller.name, payload.key);
+  },
+);
 
 async function add(o: Deps, asked: Asked, { name, publicKey, program, ...terms }: typeof AddOperatorRequest.Type): Issued {
   if (!isP256(publicKey))
