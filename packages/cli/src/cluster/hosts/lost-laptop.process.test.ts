@@ -2,6 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
 import { exit } from "../../base/terminal/failure.ts";
 import {
   attachByLogin,
@@ -34,6 +35,13 @@ describe.skipIf(labObstacle() !== null)("a cluster whose laptop is lost", { time
     await rented.lab.on("alpha", "sed -i 's/^192.0.2.11 /127.0.1.1 /' /etc/hosts");
     await laptop.aether("cluster init --host admin@alpha");
     await laptop.aether("cluster bootstrap");
+    // Visitors get the host's name, which only the host itself takes for loopback.
+    expect.soft(await laptop.aether("ingress list")).toMatch(/n1 +serving .*http:\/\/alpha:80/);
+    const readNodes = async () => (await rented.operator.json<NetworkStatus>("network")).nodes;
+    await expect
+      .poll(readNodes, patiently)
+      .toMatchObject([{ state: "ready", endpoints: expect.arrayContaining(["192.0.2.11:7401"]) }]);
+    expect(await rented.lab.sh("curl --silent --head --noproxy '*' --max-time 10 http://192.0.2.11/")).toContain("HTTP/1.1");
     oldCopy = copyHome(rented, "old-copy");
     await laptop.aether("operator add bob --file bob.pem");
     for (const computer of [colleague, job]) await computer.aether("context import bob.pem");
