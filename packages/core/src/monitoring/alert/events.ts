@@ -8,6 +8,7 @@ import { Cause } from "./cause.ts";
 import { remediesMax } from "./names.ts";
 
 export const summaryCharsMax = 400;
+export const whenCharsMax = 200;
 export const subjectsMax = 20_000;
 
 export const Severity = Schema.Literals(severities).annotate({ expected: "warning or critical" });
@@ -19,7 +20,7 @@ export const Pattern = matching(/^[a-z0-9*-]{1,40}:[!-~]{1,256}$/, "RULE:SUBJECT
 export const Note = text(200);
 export const Subjects = listOf(text(256), subjectsMax);
 
-export const Next = Schema.Struct({ when: text(200), command: text(400) });
+export const Next = Schema.Struct({ when: text(whenCharsMax), command: text(400) });
 export const Action = Schema.Struct({
   label: text(40),
   method: Schema.Literal("POST"),

@@ -1,4 +1,5 @@
 /** What a receiver has not been told. It follows from the rows alone, so every leader finds the same. */
+import { whenCharsMax } from "../alert/events.ts";
 import { alertId, overflowSummary, ruleOf, subjectOf } from "../alert/names.ts";
 import { alerts, episodesOf, isCovered, type Alert, type Episode } from "../alert/state.ts";
 import type { Severity } from "../../kernel/condition.ts";
@@ -92,7 +93,13 @@ function buildGroup(rule: string, all: readonly { alert: Alert; delivery: Delive
       alerts: found.slice(0, listed).map(({ alert, delivery }) => show(alert, delivery)),
     };
   };
-  const firing = ({ id, row: { summary, since, severity, next } }: Alert) => ({ id, summary, since, severity, next });
+  const firing = ({ id, row }: Alert) => ({
+    id,
+    summary: row.summary,
+    since: row.since,
+    severity: row.severity,
+    next: withCost(row),
+  });
   const open = all.filter(({ delivery }) => delivery.is !== "resolved");
   return {
     rule,
@@ -105,4 +112,10 @@ function buildGroup(rule: string, all: readonly { alert: Alert; delivery: Delive
       return { id, summary, since, until: resolved?.at ?? since };
     }),
   };
+}
+
+/** A person may type the command straight from the message, so the message says what that costs. */
+function withCost({ next, detail }: Alert["row"]): Alert["row"]["next"] {
+  const cost = detail?.remedies[0]?.cost;
+  return cost === undefined ? next : { ...next, when: `${next.when} (it costs ${cost.text})`.slice(0, whenCharsMax) };
 }

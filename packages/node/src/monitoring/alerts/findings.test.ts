@@ -8,6 +8,9 @@ import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { listFindings } from "@aether/core/internal/monitoring/finding/list";
 import { shownState, describeProblem } from "@aether/core/internal/monitoring/finding/shown-state";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
+import { groupsFor } from "@aether/core/internal/monitoring/receiver/pending-notifications";
+import type { ReceiverRow } from "@aether/core/internal/monitoring/receiver/state";
+import { VolumeBackedUp } from "@aether/core/internal/storage/backup/events";
 import { VolumeBound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -181,6 +184,18 @@ describe("a database", () => {
     await site.contact(node, "reachable");
     await site.visit(2, client(0, 10));
     expect(site.findings).toEqual([]);
+  });
+
+  it("whose node is lost is notified with the time of its last backup", async () => {
+    const site = await serving(withDatabase);
+    const backup = { id: "b359aec7", at: Date.UTC(2026, 0, 2, 3, 4), bytes: 4_096, consistency: "hook" } as const;
+    site.apply([VolumeBackedUp.of("db.0.data", { location: "/mnt", backup })]);
+    await site.contact(site.world.get(volumes, "db.0.data")!.row.node, "lost");
+    await site.visit(1, failing);
+    const receiver = { spec: { severity: "critical", only: ["volume-unavailable:*"] }, created: 0 } as unknown as ReceiverRow;
+    const [alert] = groupsFor(site.world, receiver, false).flatMap(({ firing }) => firing.alerts);
+    expect(alert?.summary).toContain("shop/db needs it");
+    expect(alert?.next.when).toContain("it costs the writes since 2026-01-02 03:04 UTC");
   });
 
   it("whose node is drained raises only warnings, also for its clients", async () => {
