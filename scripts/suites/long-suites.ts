@@ -25,6 +25,7 @@ export const longSuites: readonly Suite[] = [
     name: "released-manuals",
     about: "the tutorials and runbooks of all earlier releases, typed into this build",
     when: "by-hand",
+    cost: "alone",
     process: ["packages/cli/src/testing/released-manuals"],
     covers: ["packages/cli/src", "packages/core/src", "packages/node/src", "fixtures/releases"],
   },

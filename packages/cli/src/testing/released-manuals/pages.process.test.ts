@@ -3,10 +3,11 @@
  * end with the page's exit code. Aether's wording may change, so only the answers of the user's own programs are compared.
  */
 import { spawnSync } from "node:child_process";
-import { globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { eventually } from "../../journey/testing/eventually.ts";
 import { canRunGuestbook } from "../../journey/testing/guestbook.ts";
 import { Bindings, readPage } from "../page.ts";
 import { PageShell } from "../page-shell.ts";
@@ -29,30 +30,45 @@ const hasPrograms: Readonly<Record<string, boolean>> = {
 
 const typedBefore = new Set<string>();
 
-describe("the manual of", () => {
-  for (const release of releaseFixtures) {
+// A page waits for its cluster about half of the time.
+vi.setConfig({ maxConcurrency: 3 });
+
+describe.concurrent("the manual of", () => {
+  for (const release of releaseFixtures.toReversed()) {
     const folder = unpackManual(release);
     for (const file of globSync("docs/**/*.md", { cwd: folder }).toSorted()) {
       const name = basename(file, ".md");
       if (Object.values(untyped).flat().includes(name)) continue;
       // Without a quorum, `cluster status` ended with 0 in 0.1.0, and with 5 in every later release. 0.2.0's page differs only in that.
       if (release === firstFixture && name === "quorum-lost") continue;
-      const page = readFileSync(join(folder, file), "utf8");
-      // The same commands are typed once, unless they use example files, which may differ between releases.
-      const script = JSON.stringify(readPage(page).map(({ text, exitCode }) => ({ text, exitCode })));
-      if (typedBefore.has(script) && !script.includes("fixtures/")) continue;
+      const text = readFileSync(join(folder, file), "utf8");
+      const page = name === "build-an-application" ? withBlueprintPieces(text) : text;
+      const script = describeInput(page, folder);
+      if (typedBefore.has(script)) continue;
       typedBefore.add(script);
-      it.skipIf(hasPrograms[name] === false)(`${release.version}: ${name}`, { timeout: 900_000 }, async () => {
+      it.skipIf(hasPrograms[name] === false)(`${release.version}: ${name}`, { timeout: 900_000 }, async ({ onTestFinished }) => {
         const shell = new PageShell(join(folder, "fixtures"));
         shell.runMs = 200_000;
         onTestFinished(() => cleanUp(shell), 120_000);
         // This page begins in an empty folder.
         if (name === "getting-started") await shell.run("rm cluster.toml fixtures");
-        await typePage(shell, name === "build-an-application" ? withBlueprintPieces(page) : page);
+        await typePage(shell, page);
       });
     }
   }
 });
+
+/** The page's commands, and the example files that they name, without comments. Pages that agree in this are typed once, as the newest. */
+function describeInput(page: string, folder: string): string {
+  const commands = readPage(page).map(({ text, exitCode }) => `${text} # ${exitCode}`);
+  const paths = commands.flatMap((command) => command.match(/fixtures\/\S+/g) ?? []);
+  const patterns = ["fixtures/clusters/local.toml", ...paths, ...paths.map((path) => `${path}/**`)];
+  const files = globSync(patterns, { cwd: folder })
+    .map((path) => join(folder, path))
+    .filter((path) => statSync(path).isFile());
+  const contents = files.toSorted().map((file) => readFileSync(file, "utf8").replaceAll(/^# .*\n/gm, ""));
+  return [...commands, ...contents].join("\n");
+}
 
 async function typePage(shell: PageShell, page: string): Promise<void> {
   const names = new Bindings(page);
@@ -74,11 +90,12 @@ async function typePage(shell: PageShell, page: string): Promise<void> {
 }
 
 /** The reader appends each TOML block to the blueprint. */
-const withBlueprintPieces = (page: string): string =>
-  page.replaceAll(
+function withBlueprintPieces(page: string): string {
+  return page.replaceAll(
     /```toml\n(.*?)```/gs,
     (_, piece: string) => `<!-- run: echo ${Buffer.from(piece).toString("base64")} | base64 -d >> blueprint.toml -->`,
   );
+}
 
 /** The reader kills the database's node only when its volume has a fresh copy. */
 async function awaitReplica(shell: PageShell): Promise<void> {
@@ -86,7 +103,8 @@ async function awaitReplica(shell: PageShell): Promise<void> {
     const { printed } = await shell.run("aether volume show db.0.data -o json");
     return (JSON.parse(printed.join("")) as VolumeShown).replication?.asOf ?? 0;
   };
-  await expect.poll(readCopyTime, { timeout: 120_000, interval: 1_000 }).toBeGreaterThan(Date.now());
+  const since = Date.now();
+  await eventually(120_000, 1_000, async () => expect(await readCopyTime()).toBeGreaterThan(since));
 }
 
 /** A page that has failed halfway may have left its visitors running. */
