@@ -8,7 +8,7 @@
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
-import { isInMemory } from "../drivers/in-memory.ts";
+import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { isPooled, type Job } from "./job.ts";
 
 /** Files' times are coarse, and a file server's clock may differ. */
@@ -46,7 +46,7 @@ export async function whileTimesAreWatched(job: Job, backUp: (rereadsAll: boolea
 async function touchWrittenSince(job: Job, since: number): Promise<void> {
   const folder = await findFolder(job);
   if (folder === undefined) return;
-  if (await isInMemory(folder)) throw new Error("a file system in memory flushes no page, so its times tell nothing");
+  if (await mayBeInMemory(folder)) throw new Error("a file system in memory flushes no page, so its times tell nothing");
   const written = ["-ignore_readdir_race", "-type", "f", "-newermt", `@${Math.floor(since / 1_000)}`];
   await runTool("find", [`${folder}/`, ...written, "-exec", "touch", "-a", "-c", "-h", "--", "{}", "+"], slow);
 }

@@ -271,7 +271,7 @@ for line in sys.stdin: page[0] = ord(line[0]); print(flush=True)`;
     await count("4");
     expect(await backUpAndRead()).toBe("4");
     const calls = fs.readFileSync(`${gate}.calls`, "utf8").trim().split("\n");
-    const isInMemory = execFileSync("stat", ["-f", "-c", "%T", parent], { encoding: "utf8" }) === "tmpfs\n";
+    const isInMemory = /tmpfs|overlayfs/.test(execFileSync("stat", ["-f", "-c", "%T", parent], { encoding: "utf8" }));
     expect(calls.map((call) => call.includes("--force"))).toEqual([true, isInMemory, isInMemory, isInMemory]);
   });
 

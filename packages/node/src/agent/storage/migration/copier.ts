@@ -12,7 +12,7 @@ import { migrationMonitor } from "../../workloads/runtime/vm/incoming.ts";
 import { listDrives, withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
-import { isInMemory } from "../drivers/in-memory.ts";
+import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { notePromotion } from "../drivers/promotion-note.ts";
 import type { VolumeSources } from "../volumes/volumes.ts";
 import { Links, readLine, writeLine, type LinkPorts } from "./links.ts";
@@ -52,7 +52,7 @@ export class NodeCopier implements Copier {
     const settledAt = Date.now() - unsettledMs;
     if (before === undefined) for (const site of sites) await this.#sendSnapshots(move, site, onProgress, signal);
     const contents = await Promise.all(sites.map((site) => site.content()));
-    const inMemory = await Promise.all(contents.flatMap(({ shape, path }) => (shape === "tree" ? isInMemory(path) : [])));
+    const inMemory = await Promise.all(contents.flatMap(({ shape, path }) => (shape === "tree" ? mayBeInMemory(path) : [])));
     // Where times tell nothing, the next pass compares every file.
     const since = inMemory.includes(true) ? 0 : settledAt;
     // From now on a write through a mapping gives its file a new time.
