@@ -26,14 +26,19 @@ it.each([
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  expect(await findLivingMembers(recovery, [address], home)).toEqual(lives ? [address] : []);
+  expect(await findLivingMembers(recovery, [address], home)).toEqual(lives ? [{ address, clusterId: member.clusterId }] : []);
 });
 
-it("a rebuild that has made no node does not go on once the old cluster answers again", () => {
-  const living = ["192.0.2.11:7400"];
-  const failedEarly = { state: "forming", identity: null } as const;
-  expect(isResumable(failedEarly, true, [])).toBe(true);
-  expect(isResumable(failedEarly, true, living)).toBe(false);
-  expect(isResumable(null, true, living)).toBe(false);
-  expect(isResumable({ state: "forming", identity: { clusterId: member.clusterId, nodes: [] } }, true, living)).toBe(true);
+const oldMember = { address: "192.0.2.11:7400", clusterId: member.clusterId };
+const newMember = { address: "192.0.2.21:7400", clusterId: "d".repeat(32) };
+const identity = { clusterId: newMember.clusterId, nodes: [] };
+
+it.each([
+  ["has no journal", null, []],
+  ["has made no node", { state: "forming", identity: null }, []],
+  ["forms its cluster", { state: "forming", identity }, [newMember]],
+  ["restores its volumes", { state: "ready", identity }, [newMember]],
+] as const)("a rebuild that %s goes on, unless the old cluster answers again", (_, journal, own) => {
+  expect(isResumable("home", journal, true, own)).toBe(true);
+  expect(() => isResumable("home", journal, true, [...own, oldMember])).toThrow("a member answers at 192.0.2.11:7400;");
 });

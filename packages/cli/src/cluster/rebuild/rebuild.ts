@@ -104,7 +104,7 @@ async function beginOrResume(
   const text = await renderWithSecrets(sections, recovery);
   const begun = await readIfThere(file);
   const living = await findLivingMembers(recovery, old.addresses, shell.home);
-  if (begun !== null && isResumable(await readJournal(folder.journal), begun === text, living)) {
+  if (begun !== null && isResumable(recovery.name, await readJournal(folder.journal), begun === text, living)) {
     await confirm(shell, `this goes on with the unfinished rebuild of ${recovery.name}`, call.switched("yes"));
   } else {
     refuseLivingCluster(recovery.name, living);

@@ -44,7 +44,11 @@ export const isSignedBy = (ca: string, statement: string, signature: string): bo
 
 /** The cluster id of a member's certificate that one of these CAs signed; null for any other certificate. Dates are not evaluated. */
 export function clusterOfMember(certificate: X509Certificate, ...caKeys: KeyObject[]): string | null {
-  if (!caKeys.some((key) => certificate.verify(key))) return null;
+  return caKeys.some((key) => certificate.verify(key)) ? claimedClusterId(certificate) : null;
+}
+
+/** The cluster id that a member's certificate names, or null. It proves nothing. */
+export function claimedClusterId(certificate: X509Certificate): string | null {
   return /^URI:aether:\/\/([0-9a-f]{32})\/member\//.exec(certificate.subjectAltName ?? "")?.[1] ?? null;
 }
 
