@@ -44,8 +44,8 @@ export const plainRequests: Readonly<Record<string, PlainRequest>> = {
   "backup push": {
     label: "Push",
     path: () => apiPaths.backups.push,
-    body: ({ flags }) => ({ force: flags.has("force") }),
-    flags: ["force"],
+    body: ({ flags }) => (flags.has("append") ? { append: true } : { force: flags.has("force") }),
+    flags: ["append", "force"],
   },
   "cluster repair-time": {
     label: "Set the time back",

@@ -13,8 +13,9 @@ const divergedRemedies: Pick<Finding, "next" | "alternatives"> = {
     command: "aether cluster apply FILE",
   },
   alternatives: [
+    { when: "or, if no other cluster pushes there, as after a rebuild", command: "aether backup push --append" },
     {
-      when: "if you do not need them",
+      when: "if you do not need its commits",
       command: "aether backup push --force",
       cost: { kind: "data", text: "the commits that only the remote has" },
     },

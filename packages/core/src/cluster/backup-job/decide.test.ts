@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { Command } from "../../kernel/command.ts";
 import { registry } from "../../registry.ts";
 import { memberOf, operator, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
+import { backupConditions } from "./conditions.ts";
 import { backupsOf } from "./state.ts";
 
 const n1 = memberOf("n1");
@@ -108,5 +109,15 @@ describe("what backups are told", () => {
 
   it("names a commit by all its digits", () => {
     expect(registry.command("RecordPush")?.parse({ ...push("abc"), remote: "r" })).toMatchObject({ reason: "invalid" });
+  });
+});
+
+it("a diverged remote's finding offers the push that keeps its commits before the one that deletes them", () => {
+  const bench = readyCluster(3);
+  bench.try(record(one, bench.world.index), n1);
+  bench.try({ ...failPush("it has other commits"), diverged: true }, n1);
+  const condition = backupConditions.find(({ name }) => name === "backup-not-pushed");
+  expect(condition?.check(backupsOf(bench.world), "home", bench.world, 0)).toMatchObject({
+    alternatives: [{ command: "aether backup push --append" }, { command: "aether backup push --force" }],
   });
 });

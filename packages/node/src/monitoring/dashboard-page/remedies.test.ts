@@ -14,6 +14,7 @@ function requestOf(command: string) {
 it.each([
   ["aether node power n2 on", "/v1/nodes/n2/power", { action: "on" }],
   ["aether node retry n4", "/v1/nodes/n4/retry", undefined],
+  ["aether backup push --append", "/v1/backups/push", { append: true }],
   ["aether backup push --force", "/v1/backups/push", { force: true }],
   ["aether cluster repair-time", "/v1/cluster/repair-time", { clock: expect.any(Number) }],
   ["aether fence confirm --reason TEXT n2", "/v1/fences/n2/confirm", undefined],
