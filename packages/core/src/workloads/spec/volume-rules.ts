@@ -150,7 +150,11 @@ function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec):
     yield [["driver"], "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
   // Any further entry counts, also a shared volume or a reader's.
   if (spec.template.volumes.length > 1 && !runsUnderQemu(spec) && !isFolderSet(spec)) {
-    const hint = "use folders in one volume, which are copied together";
+    // The file may name no replica at all, so the hint says where it comes from.
+    const hint =
+      spec.template.failoverMs === undefined
+        ? "use folders in one volume, which are copied together"
+        : "failover takes several volumes only if all are folders and none is another workload's; or give this service failover = false";
     yield [wholeEntry, "a replicated volume must be the workload's only one", hint];
   }
   const { maxLossMs, everyMs } = replication;

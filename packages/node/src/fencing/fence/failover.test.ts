@@ -211,6 +211,7 @@ describe("the setting", () => {
       "a bridged machine",
     ],
     [failover + service("db", 'singleton = true\nwhen_cut_off = "run"'), "failover = false"],
+    [failover + service("db", withData('}, { name = "wal", path = "wal", size = "1GiB", driver = "zfs"')), "failover = false"],
     [uploads + service("db", `${failover}volumes = [${mount}]`) + service("web", `volumes = [${mount}]`), "fail over together"],
   ])("is refused where it could not keep its promise: %#", (text, why) => expect(() => new Servers().command(text)).toThrow(why));
 
