@@ -1,9 +1,10 @@
+import { hostDefaults } from "@aether/core/internal/delivery/ingress/defaults";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { expect, it } from "vitest";
 import { listLooseEnds } from "../../base/repository/not-restored.ts";
 import { commands, groups } from "../../commands.ts";
-import { machineDefaults, withFlags } from "../../delivery/ingress/entrance-settings.ts";
+import { withFlags } from "../../delivery/ingress/entrance-settings.ts";
 import { parseCommandLine } from "../../base/terminal/parse.ts";
 import { leftBehind } from "./left-behind.ts";
 
@@ -57,7 +58,7 @@ it("an entrance's command gives it the settings that it had", () => {
     limits: { headerBytes: 65_536, queueMs: 1_500 },
   };
   const parsed = parse(leftBehind([entrance("a1", settings)])[0]?.command ?? "");
-  expect("call" in parsed && withFlags(parsed.call, machineDefaults)).toEqual(settings);
+  expect("call" in parsed && withFlags(parsed.call, hostDefaults)).toEqual(settings);
 });
 
 it("leaves out an entrance that the new member opens itself, and the address and load balancer of the old place", () => {

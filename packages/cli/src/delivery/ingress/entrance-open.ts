@@ -1,3 +1,4 @@
+import { hostDefaults } from "@aether/core/internal/delivery/ingress/defaults";
 import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -8,7 +9,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { localDefaults, machineDefaults, withFlags } from "./entrance-settings.ts";
+import { localDefaults, withFlags } from "./entrance-settings.ts";
 import { entranceTable, readEntrances, warnOf, withEntrances } from "./entrances.ts";
 
 /** `aether ingress open NODE…`. */
@@ -36,7 +37,7 @@ async function open(api: Api, call: Invocation, nodes: readonly string[]): Promi
   const isLocal = (await clientOf(api).cluster.get()).provider === "local";
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
-    const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
+    const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : hostDefaults));
     await requireFeature(api, "entranceOptions", ...listEntranceOptions(settings));
     await clientOf(api).entrances.open(node, once({ body: settings }));
     all.set(node, settings);

@@ -1,12 +1,13 @@
+import { hostDefaults } from "@aether/core/internal/delivery/ingress/defaults";
 import { expect, it } from "vitest";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { machineDefaults, withFlags } from "./entrance-settings.ts";
+import { withFlags } from "./entrance-settings.ts";
 
 function opened(flags: Readonly<Record<string, unknown>>, before: Partial<EntranceSettings> = {}): EntranceSettings {
   const given = (name: string) => flags[name];
   const call = { text: given, integer: given, duration: given, texts: (name: string) => flags[name] ?? [] };
-  return withFlags(call as unknown as Invocation, { ...machineDefaults, ...before });
+  return withFlags(call as unknown as Invocation, { ...hostDefaults, ...before });
 }
 
 it("keeps trust and limits that are not given, and forgets a limit that is set to its default", () => {
@@ -16,11 +17,11 @@ it("keeps trust and limits that are not given, and forgets a limit that is set t
     limits: { queueMs: 5_000, headerBytes: 65_536 },
   });
   expect(opened({ "trusted-proxy": ["none"], "proxy-protocol": "off", "queue-timeout": 30_000 }, before)).toEqual({
-    ...machineDefaults,
+    ...hostDefaults,
     trustedProxies: [],
   });
   expect(opened({ "trusted-proxy": ["10.0.0.1, fd00::/8", "10.0.0.1"] }).trustedProxies).toEqual(["10.0.0.1", "fd00::/8"]);
-  expect(opened({})).toEqual(machineDefaults);
+  expect(opened({})).toEqual(hostDefaults);
 });
 
 it.each([

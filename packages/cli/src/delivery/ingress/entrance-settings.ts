@@ -7,11 +7,9 @@ import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { hostDefaults, localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
+import { localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
 
 const portsTried = 100;
-
-export const machineDefaults: EntranceSettings = hostDefaults;
 
 /** The defaults of a local cluster, on ports that are free. */
 export async function localDefaults(others: readonly EntranceSettings[]): Promise<EntranceSettings> {

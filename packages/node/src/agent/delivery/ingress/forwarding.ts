@@ -1,4 +1,5 @@
 /** What both proxies must agree on when they tell an instance about its visitor. */
+import { privateRanges } from "@aether/core/internal/kernel/address-scope";
 
 /** How many entries of X-Forwarded-For are searched for the visitor, from the right. */
 export const hopsMax = 8;
@@ -20,12 +21,4 @@ export const redirectStatus = 308;
  * Until an entrance is told whom to trust, a peer in these networks may be a proxy that nobody has declared. The counts by client then
  * go by the last address in its X-Forwarded-For. That address decides nothing else, and nobody on the internet is such a peer.
  */
-export const privateNetworks = [
-  "10.0.0.0/8",
-  "100.64.0.0/10",
-  "127.0.0.0/8",
-  "172.16.0.0/12",
-  "192.168.0.0/16",
-  "::1/128",
-  "fc00::/7",
-];
+export const privateNetworks = [...privateRanges, "127.0.0.0/8", "::1/128"];
