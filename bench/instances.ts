@@ -68,7 +68,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
   process.once(signal, () => void stage.dispose().finally(() => process.exit(130)));
 let market: Market | undefined;
 try {
-  console.log(`${commitLine()}\n${machineLine()}`);
+  console.log(`${commitLine(options.builds[0]?.program)}\n${machineLine()}`);
   const cluster = await stage.aether(undefined, undefined, true);
   market = new Market(cluster, await cluster.harness.material("operator", "bench"));
   await market.fleet.add(options.agents);
