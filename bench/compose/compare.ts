@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { parse } from "smol-toml";
-import type { Imported } from "../../packages/cli/src/delivery/compose/load.ts";
+import type { Imported } from "../../packages/node/src/delivery/compose/to-blueprint.ts";
 
 interface Limits {
   readonly memory?: string;

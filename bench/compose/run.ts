@@ -7,7 +7,7 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { Failure } from "../../packages/cli/src/base/terminal/failure.ts";
 import type { Invocation } from "../../packages/cli/src/base/terminal/command.ts";
-import { usualNetwork } from "../../packages/cli/src/delivery/compose/cluster-network.ts";
+import { usualNetwork } from "../../packages/node/src/delivery/compose/for-cluster.ts";
 import { importProject } from "../../packages/cli/src/delivery/compose/load.ts";
 import { hasOracle, printConfig } from "../../packages/cli/src/delivery/compose/testing/oracle.ts";
 import { markdown } from "../markdown.ts";

@@ -142,6 +142,24 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 /** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
 const resident: BuildOptions = { minifyWhitespace: true };
 
+/** The daemon carries the program that converts Compose files as a text, and so parses none of it itself. */
+const composeConverter = await build({
+  ...shared,
+  entryPoints: [at("packages/node/src/sources/git/compose/converter-main.ts")],
+  format: "iife",
+  banner: { js: '"use strict";' },
+  minify: true,
+  write: false,
+});
+
+const embedComposeConverter: Plugin = {
+  name: "embed-compose-converter",
+  setup(plugin) {
+    const contents = `export const converterProgram = ${JSON.stringify(composeConverter.outputFiles[0]?.text)};`;
+    plugin.onLoad({ filter: /compose\/converter-program\.ts$/ }, () => ({ contents }));
+  },
+};
+
 const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
     splitting: true,
@@ -150,10 +168,11 @@ const metafiles = [
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,
-    plugins: [requireBuiltins, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+    plugins: [requireBuiltins, embedComposeConverter, embedPage(/dashboard-page\/bundle\.ts$/, page)],
   }),
   await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins] }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
+  composeConverter.metafile!,
   page.metafile!,
   consolePage.metafile!,
 ];

@@ -136,7 +136,11 @@ export const longSuites: readonly Suite[] = [
     cost: "core",
     image: "guest",
     process: ["packages/cli/src/delivery/compose/guest.process.test.ts"],
-    covers: ["packages/cli/src/delivery/compose", "packages/node/src/agent/workloads/runtime/container"],
+    covers: [
+      "packages/cli/src/delivery/compose",
+      "packages/node/src/delivery/compose",
+      "packages/node/src/agent/workloads/runtime/container",
+    ],
   },
   {
     name: "network-hosts",

@@ -69,6 +69,7 @@ export const promiseSuites: readonly Suite[] = [
       "packages/cloud/src/testing/hosts",
       "packages/cli/src/cluster",
       "packages/cli/src/delivery/compose",
+      "packages/node/src/delivery/compose",
       "packages/cli/src/journey/testing/rented",
       "fixtures/applications/notes",
     ],

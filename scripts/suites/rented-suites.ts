@@ -29,6 +29,7 @@ export const rentedSuites: readonly Suite[] = [
     process: ["packages/cli/src/journey/rented-compose.process.test.ts"],
     covers: [
       "packages/cli/src/delivery/compose",
+      "packages/node/src/delivery/compose",
       "packages/cli/src/journey/testing/rented",
       "packages/node/src/agent/workloads/runtime/container",
       ...["images", "wordpress", "gallery", "wiki"].map((name) => `fixtures/applications/${name}`),

@@ -12,19 +12,25 @@ import {
   type TextDocument,
 } from "@aether/core/internal/sources/file/read";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
-import { buildFault, noEnvironment } from "@aether/node/internal/sources/git/commit-rules";
+import { buildFault, isComposeFile, noEnvironment } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
+import { homePath } from "../base/terminal/text-file.ts";
+import { composeFlags } from "../delivery/compose/commands.ts";
+import type { ComposeBlueprint } from "../delivery/compose/deploy.ts";
 import { chosenName } from "../delivery/deploy/copies.ts";
-import { faultsFailure, readDocuments } from "../metal/fleet-file/files.ts";
+import { faultsFailure, readDocuments, realPathOf } from "../metal/fleet-file/files.ts";
 import { fileEnvironment } from "../workloads/workload/file.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 
 export interface Files extends Omit<ReadFiles, "faults"> {
-  /** All but the cluster's own. */
+  /** All but the cluster's own and the Compose files. */
   readonly others: readonly TextDocument[];
+  /** They are among `objects` only after projects.ts has read them. */
+  readonly composeFiles: readonly string[];
+  readonly projects: readonly ComposeBlueprint[];
   /** They have nothing that the fleet files of 0.5.0 could not have. */
   readonly hasOnlyMachineTables: boolean;
   /** The files of folders that are left out as other tools'. */
@@ -40,7 +46,21 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const stage = call.text("stage");
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const foreign: ForeignFile[] = [];
-  const documents = await readDocuments(paths, (file) => foreign.push(file));
+  const composeFiles = [
+    ...new Map(
+      paths
+        .filter(isComposeFile)
+        .map(homePath)
+        .map((file) => [realPathOf(file), file]),
+    ).values(),
+  ];
+  const stray = composeFlags.find(({ name }) => call.texts(name).length > 0);
+  if (stray !== undefined && (composeFiles.length !== 1 || isCommit))
+    throw usage(`--${stray.name} is for exactly one Compose file, and not for a git source`, "use include and .env instead");
+  const documents = await readDocuments(
+    paths.filter((path) => !isComposeFile(path)),
+    (file) => foreign.push(file),
+  );
   for (const note of noteForeign(foreign)) shell.err(`note: ${printable(note)}\n`);
   const around = (file: string) => ({
     ...fileEnvironment(file, shell.env),
@@ -52,16 +72,19 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);
-  if (call.text("name") !== undefined && read.objects.length === 0)
+  if (call.text("name") !== undefined && read.objects.length + composeFiles.length === 0)
     throw usage("--name is for a blueprint, and these files have none", "leave it out");
   const others = documents.filter((document) => !read.clusters.includes(document));
   const machineTables = new Set(["$schema", ...allKinds.map(fileKeyOf)]);
   return {
     ...read,
     others,
+    composeFiles,
+    projects: [],
     foreign,
     isCommit,
-    hasOnlyMachineTables: others.every(({ tree }) => Object.keys(tree).every((key) => machineTables.has(key))),
+    hasOnlyMachineTables:
+      composeFiles.length === 0 && others.every(({ tree }) => Object.keys(tree).every((key) => machineTables.has(key))),
   };
 }
 
@@ -70,6 +93,7 @@ const refuseBuild = (object: FileObject): readonly PlacedFault[] =>
 
 /** The reference of the file that has this fault. */
 export function pageOf(documents: readonly TextDocument[], fault: Partial<PlacedFault>): string {
+  if (isComposeFile(fault.file ?? "")) return "docs/guides/delivery/compose-keys.md";
   const document = documents.find(({ file }) => file === fault.file);
   return `docs/reference/${pages[document === undefined ? "fleet file" : kindOf(document)]}-toml.md`;
 }

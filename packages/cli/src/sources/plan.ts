@@ -30,12 +30,15 @@ import { followStart } from "../workloads/workload/follow.ts";
 import { warn, warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
-import { secretsOf, withReviewHint, type Review } from "./review.ts";
+import { secretsOf, withProjects, withReviewHint, type Review } from "./review.ts";
 import { isRecord } from "@aether/core/internal/kernel/json";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
   readonly plan: PlanAnswer;
+  readonly projects: Files["projects"];
+  /** The secrets that these Compose projects would create or change. They are stored apart from the plan. */
+  readonly changedSecrets: readonly string[];
   /** Sends the local files of the objects that change. */
   readonly upload: () => Promise<void>;
 }
@@ -46,7 +49,7 @@ const foreignHint = "correct its keys; if it is another tool's, name Aether's fi
 /** Throws on flags that do not fit each other, or the files. */
 export function parsePlanFlags(
   call: Invocation,
-  { others, foreign, hasOnlyMachineTables }: Files,
+  { others, composeFiles, foreign, hasOnlyMachineTables }: Files,
 ): Omit<ApplyRequest, "objects"> {
   const owner = call.text("owner");
   const onDrift = call.text("drift");
@@ -65,7 +68,7 @@ export function parsePlanFlags(
   if (owner === undefined && prune && guessed !== undefined)
     throw usage(`${printable(guessed.file)} has no key of Aether's, so --prune might remove what it was to declare`, foreignHint);
   // The piped output of a command that failed is an empty file too, and must not remove everything.
-  if (prune && others.every(({ tree }) => Object.keys(tree).length === 0))
+  if (prune && composeFiles.length === 0 && others.every(({ tree }) => Object.keys(tree).length === 0))
     throw usage(
       "the files are empty, so --prune would remove every object",
       "to do that, apply a file with an empty table: [classes]",
@@ -96,7 +99,9 @@ export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: C
   );
 
 /** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
-export async function makePlan(files: Files, { connection, call, shell }: Following, review?: Review): Promise<MadePlan> {
+export async function makePlan(named: Files, session: Following, review?: Review): Promise<MadePlan> {
+  const { connection, call, shell } = session;
+  const files = await withProjects(named, session, secretsOf(review));
   const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
   await requireCopies(connection.api, applicationsIn(request.objects));
@@ -108,7 +113,8 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
   const uploads = [
     ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
   ];
-  const secrets = secretsOf(review);
+  const changedSecrets = await compareProjectSecrets(files, session);
+  const secrets = [...secretsOf(review), ...changedSecrets];
   const body = { ...request, uploads, ...(secrets.length > 0 && { secrets }) };
   if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
     throw usage(
@@ -126,7 +132,21 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
   warn(shell, doubts);
   await warnOfChanges(request, plan.changes, connection, shell, secrets);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
-  return { request, plan, upload: () => pinner.upload(changed) };
+  return { request, plan, projects: files.projects, changedSecrets, upload: () => pinner.upload(changed) };
+}
+
+async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly string[]> {
+  const changed: string[] = [];
+  for (const project of projects) {
+    const offers = await project.storeSecrets(connection.api, true).catch((error: unknown) => {
+      // A viewer could guess a password by comparing it.
+      if (!(error instanceof Failure) || error.reason !== "forbidden") throw error;
+      shell.err(`note: the passwords of ${project.name} are not compared, which only an operator may do\n`);
+      return [];
+    });
+    changed.push(...offers.flatMap(({ name, outcome }) => (outcome === "created" || outcome === "changed" ? name : [])));
+  }
+  return changed;
 }
 
 const listDoubtfulRemovals = ({ foreign }: Files, changes: readonly Change[]): readonly string[] =>

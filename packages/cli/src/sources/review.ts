@@ -14,6 +14,7 @@ import { homePath, readTextFile } from "../base/terminal/text-file.ts";
 import { isDocumentName, readIfForeign, realPathOf } from "../metal/fleet-file/files.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 import { inFile, readAllFiles, type Files } from "./files.ts";
+import type { ProjectSession } from "./projects.ts";
 
 export interface ReviewedFiles extends Files {
   readonly sopsFiles: readonly string[];
@@ -49,6 +50,10 @@ export async function readForReview(call: Invocation, shell: Shell, owner?: stri
   }
   return { ...files, sopsFiles, secrets: Array.from(fileOf, ([name, file]) => ({ name, file })) };
 }
+
+/** The converter is loaded only for a Compose file. */
+export const withProjects = async (files: Files, session: ProjectSession, ofSops: readonly string[]): Promise<Files> =>
+  files.composeFiles.length === 0 ? files : (await import("./projects.ts")).addProjects(files, session, ofSops);
 
 /** `others`: the paths that have more than SOPS files. */
 async function findSopsFiles(paths: readonly string[]) {

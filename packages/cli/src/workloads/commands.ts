@@ -15,6 +15,7 @@ export const workloads: Domain = {
   groups: [
     { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
     { path: ["workload", "auction"], summary: "Who bid what for a workload" },
+    { path: ["workload", "image"], summary: "The container images in use" },
     { path: ["pool"], summary: "Sets of nodes, and the rules of their auctions" },
     { path: ["tenant"], summary: "Who shares the cluster, and how much each may use" },
     { path: ["workload", "network"], summary: "Networks of the site that virtual machines are bridged into" },

@@ -537,6 +537,7 @@ export const clientRoutes = {
     remove: "DELETE /v1/owners/{kind}/{name}",
   },
   images: {
+    inUse: "GET /v1/images/in-use",
     resolve: "GET /v1/images/digest",
     settings: "GET /v1/images/settings",
   },

@@ -5,7 +5,7 @@ import type { EventStore } from "@aether/store/internal/types";
 import { InputFault } from "../base/process/input-fault.ts";
 import type { ArtifactService } from "../workloads/artifacts/service.ts";
 import { parseImageName } from "../workloads/registry/reference.ts";
-import { resolveImage } from "../workloads/registry/resolve.ts";
+import { readImageSettings, resolveImage } from "../workloads/registry/resolve.ts";
 import { seal } from "../workloads/secrets/seal.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
 import { Repository } from "./git/repository.ts";
@@ -33,15 +33,32 @@ export const openRepository = ({ node, store, secrets, artifacts, daemon }: Part
       requireAllowed(name, spec);
       return resolveImage(secrets, name, spec.tenant, signal);
     },
+    readImageSettings: (reference, spec, signal) => {
+      requireReadable(reference, spec);
+      return readImageSettings(secrets, reference, spec.tenant, signal);
+    },
     storeArtifact: (path, digest, actor, signal) => storeArtifact(artifacts, path, digest, actor, signal),
   });
 
 /** A tag makes the leader connect to the host that it names, and no tenant chooses where a member connects. */
-export function requireAllowed(name: string, { tenant, registries = [] }: SourceSpec): void {
+export function requireAllowed(name: string, spec: SourceSpec): void {
   const { host, digest } = parseImageName(name);
-  if (tenant === undefined || digest !== undefined || registries.map(canonicalHost).includes(host)) return;
+  if (digest !== undefined || mayAsk(spec, host)) return;
   throw new InputFault(
     `the source may not ask ${host} for the digest of ${name}`,
     `name the image by its digest, or ask an operator for: aether git set NAME --registry ${host}`,
   );
 }
+
+/** The settings of an image are in its registry, also if a digest names it. */
+export function requireReadable(reference: string, spec: SourceSpec): void {
+  const { host } = parseImageName(reference);
+  if (mayAsk(spec, host)) return;
+  throw new InputFault(
+    `the source may not ask ${host} for the settings of ${reference}`,
+    `ask an operator for: aether git set NAME --registry ${host}`,
+  );
+}
+
+const mayAsk = ({ tenant, registries = [] }: SourceSpec, host: string): boolean =>
+  tenant === undefined || registries.map(canonicalHost).includes(host);

@@ -1,5 +1,6 @@
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
 import { confirmVolume, detach, tableAndJson, text, texts, timeout } from "../../base/terminal/flags.ts";
+import { composeFlags } from "../../delivery/compose/commands.ts";
 
 const files = { name: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" } as const;
 const stage = text("stage", "NAME", "of the blueprints that have stages");
@@ -13,6 +14,7 @@ const planFlags: readonly Flag[] = [
   { name: "replace", kind: "switch", about: "roll back deployments under way that differ" },
   stage,
   copyName,
+  ...composeFlags,
 ];
 
 export const applyCommands: readonly CommandSpec[] = [
@@ -28,6 +30,7 @@ export const applyCommands: readonly CommandSpec[] = [
       "See docs/guides/sources/apply.md.",
     examples: [
       { line: "aether apply db.toml blueprint.toml", about: "a workload and an application" },
+      { line: "aether apply compose.yaml", about: "a Compose file is read only if it is named" },
       { line: "aether apply live/ --dry-run", about: "the changes and their revision" },
       { line: "aether apply live/ --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
       { line: "aether apply live/ --owner ci --prune", about: "also removes what no file has" },
@@ -89,6 +92,7 @@ export const applyCommands: readonly CommandSpec[] = [
     flags: [
       stage,
       copyName,
+      ...composeFlags,
       {
         ...text("schema", "KIND", "print the JSON Schema of workload, blueprint, fleet or cluster"),
         completion: ["workload", "blueprint", "fleet", "cluster"],

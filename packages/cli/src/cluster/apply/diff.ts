@@ -28,7 +28,7 @@ const compareFiles: Run = async (call, shell) => {
   const owner = call.text("owner");
   const { secrets, ...files } = await readForReview(call, shell, owner);
   const clusterFile = findClusterFile(files.clusters);
-  if (clusterFile !== undefined && files.others.length === 0) {
+  if (clusterFile !== undefined && files.others.length + files.composeFiles.length === 0) {
     const cluster = await compareCluster(clusterFile, undefined, call, shell);
     const differs = cluster.changes.length > 0;
     printResult(
@@ -47,7 +47,7 @@ const compareFiles: Run = async (call, shell) => {
     const warnings = [...made.plan.warnings, ...(made.plan.rollouts ?? [])];
     showPlan(made, warnings, session);
     const clusterKeys = cluster?.changes.length ?? 0;
-    const differs = made.plan.changes.length + clusterKeys > 0;
+    const differs = made.plan.changes.length + made.changedSecrets.length + clusterKeys > 0;
     const ofCluster = clusterKeys === 0 ? "" : `\n${counted(clusterKeys, "key")} of the cluster's file would change`;
     printResult(
       call,

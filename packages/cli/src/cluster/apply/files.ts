@@ -25,7 +25,7 @@ export const run: Run = async (call, shell) => {
   if (files.others.some(declaresNothing) && !call.switched("dry-run"))
     await confirmOnTerminal(shell, "a file declares nothing", call.switched("yes") || call.text("revision") !== undefined);
   const cluster = findClusterFile(files.clusters);
-  if (cluster !== undefined && files.others.length === 0) {
+  if (cluster !== undefined && files.others.length + files.composeFiles.length === 0) {
     if ((call.text("revision") ?? call.text("owner")) !== undefined || call.switched("prune"))
       throw usage("--revision, --prune and --owner are not for a cluster's own file", "leave them out");
     return await applyClusterFile(cluster, call, shell);
@@ -54,13 +54,23 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
       "nothing was changed; review the plan again",
       "stale",
     );
+  // A revision is no digest of any password, so nobody has reviewed these.
+  if (reviewed !== undefined && made.changedSecrets.length > 0)
+    throw usage(
+      `--revision does not cover the new value of ${made.changedSecrets.join(", ")}`,
+      "nothing was changed; set it first with aether secret set, or leave --revision out",
+    );
   if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);
   const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));
   if (!dryRun && warnings.length > 0)
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
   const isCommitted = !dryRun && plan.changes.length > 0;
+  if (isCommitted)
+    for (const project of made.projects) await project.confirmEmptyStart(call.switched("yes") || reviewed !== undefined);
   if (isCommitted) await made.upload();
   const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
+  // A changed secret restarts its users, so it is stored after the last question.
+  if (!dryRun) for (const project of made.projects) await project.storeSecrets(connection.api, false);
   const written = isCommitted ? await commitPlan(made, rollOut, connection, consent) : null;
   if (written !== null && plan.rollouts !== undefined && !rollOut)
     shell.err(
@@ -69,7 +79,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   const result = {
     ...(call.output === "json" && planResult(made, warnings)),
     dryRun,
-    changed: written?.changed ?? false,
+    changed: written?.changed ?? (!dryRun && made.changedSecrets.length > 0),
     index: written?.index ?? null,
     ...cluster,
   };

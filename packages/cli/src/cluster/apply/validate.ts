@@ -6,7 +6,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { isProfile, loadProfile } from "../../sites/profile/files.ts";
 import { inFile } from "../../sources/files.ts";
-import { readForReview } from "../../sources/review.ts";
+import { readForReview, withProjects } from "../../sources/review.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { checkLocalArtifact } from "../../workloads/workload/pin.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
@@ -27,7 +27,9 @@ export const run: Run = async (call, shell) => {
   for (const path of call.texts("file")) if (await isProfile(path)) profiles.push(path);
   for (const path of profiles) await loadProfile(path);
   const texts = (flag: string) => call.texts(flag).filter((text) => flag !== "file" || !profiles.includes(text));
-  const { objects, clusters, others, warnings, sopsFiles, secrets } = await readForReview({ ...call, texts }, shell);
+  const { sopsFiles, secrets, ...files } = await readForReview({ ...call, texts }, shell);
+  const ofSops = secrets.map(({ name }) => name);
+  const { objects, clusters, others, projects, warnings } = await withProjects(files, { call, shell }, ofSops);
   const cluster = findClusterFile(clusters);
   if (cluster !== undefined) await readClusterFile(cluster.file, shell);
   for (const { document, workloads } of objects)
@@ -43,7 +45,7 @@ export const run: Run = async (call, shell) => {
     call,
     shell,
     result,
-    `no faults in ${counted(clusters.length + others.length + sopsFiles.length + profiles.length, "file")}: ${found}`,
+    `no faults in ${counted(clusters.length + others.length + projects.length + sopsFiles.length + profiles.length, "file")}: ${found}`,
   );
   return exit.done;
 };

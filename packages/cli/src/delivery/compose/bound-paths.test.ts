@@ -2,7 +2,7 @@
 import { parse } from "smol-toml";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import type { Destination } from "./convert/stored-volumes.ts";
+import type { Destination } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 

@@ -1,68 +1,53 @@
-import { lstatSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync, type Stats } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
-import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
+import { dirname, join, relative } from "node:path";
+import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
+import { readerOf, type EntryType, type FileSystem } from "@aether/node/internal/delivery/compose/read/file-system";
 import { faultText } from "../../base/terminal/machine-fault.ts";
-import type { Computer } from "./read/computer.ts";
+import { listCommittable } from "../../workloads/artifact/pack.ts";
 
-const textBytesMax = 1024 * 1024;
-
-export const thisComputer = (env: Computer["env"]): Computer => ({
-  env,
-  home: homedir(),
-  inspect(path) {
-    const found = unlessFailing(() => statSync(path));
-    if (found === undefined) return undefined;
-    const isFolder = found.isDirectory();
-    // A database's folder often belongs to another user. It is not empty then.
-    const isEmpty = isFolder
-      ? unlessFailing(() => readdirSync(path))?.every((name) => /^\.(?:git)?(?:keep|ignore)$/.test(name))
-      : found.size === 0;
-    return { isFolder, isEmpty: isEmpty === true, isExecutable: (found.mode & 0o100) !== 0, mode: found.mode & 0o777 };
+const disk: FileSystem = {
+  stat(path) {
+    const found = statSync(path);
+    return { type: typeOf(found), bytes: found.size, mode: found.mode };
   },
-  listFiles(top) {
-    const folders = [top];
-    const files: string[] = [];
-    for (const folder of folders) {
-      for (const entry of unlessFailing(() => readdirSync(folder, { withFileTypes: true })) ?? [])
-        if (!/^(?:\.git|node_modules|vendor|\.?venv)$/.test(entry.name))
-          (entry.isDirectory() ? folders : files).push(join(folder, entry.name));
-    }
-    return files;
-  },
-  survey: (path, limits) => unlessFailing(() => surveyFiles(path, limits)) ?? "unreadable",
-  readText(path) {
-    try {
-      const found = statSync(path);
-      if (!found.isFile() || found.size > textBytesMax) return { cause: "it is no file of at most 1 MiB" };
-      return decodeIncluded(readFileSync(path));
-    } catch (error) {
-      return { cause: faultText(error) };
-    }
-  },
-});
-
-const headBytes = 64 * 1024;
-
-/** It stops at the limits, so a folder of any size costs little. */
-const surveyFiles: Computer["survey"] = (top, limits) => {
-  const paths = [top];
-  const files: string[] = [];
-  let bytes = 0;
-  for (const path of paths) {
-    const found = path === top ? statSync(path) : lstatSync(path);
-    if (found.isFile()) files.push(path);
-    for (const name of found.isDirectory() ? readdirSync(path) : []) if (name !== ".git") paths.push(join(path, name));
-    bytes += found.isFile() ? found.size : 0;
-    if (bytes > limits.bytes || paths.length > limits.files) return "large";
-  }
-  return files.map((file) => ({ file, head: readFileSync(file).toString("latin1", 0, headBytes) }));
+  list: (folder) => readdirSync(folder, { withFileTypes: true }).map((entry) => ({ name: entry.name, type: typeOf(entry) })),
+  read: (path) => readFileSync(path),
+  explain: faultText,
 };
 
-function unlessFailing<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
+export const thisComputer = (env: Computer["env"]): Computer => ({ env, home: homedir(), ...readerOf(disk) });
+
+/** The working tree around this folder, as a git source would find it after `git add -A`. */
+export async function readAsCommit(folder: string): Promise<Computer> {
+  const top = findWorkingTree(folder);
+  const committable = await listCommittable(top);
+  const isCommitted = (path: string): boolean => path === top || (committable?.has(relative(top, path)) ?? true);
+  const explainUnreachable = (path: string): string | undefined => {
+    if (/^\.\.(?:\/|$)/.test(relative(top, path))) return "it lies outside of the repository";
+    const isLinked =
+      committable !== undefined && existsSync(path) && relative(realpathSync(top), realpathSync(path)) !== relative(top, path);
+    return isLinked ? "a symbolic link is not followed" : undefined;
+  };
+  const system: FileSystem = {
+    ...disk,
+    stat(path) {
+      const cause = explainUnreachable(path) ?? (isCommitted(path) ? undefined : "the commit has no such file");
+      if (cause !== undefined) throw new Error(cause);
+      const found = disk.stat(path);
+      // Git keeps only whether the owner may run a file.
+      return { ...found, mode: (found.mode & 0o100) === 0 ? 0o644 : 0o755 };
+    },
+    list: (path) => disk.list(path).filter(({ name }) => isCommitted(join(path, name))),
+  };
+  return { env: {}, home: homedir(), commit: { explainUnreachable }, ...readerOf(system) };
+}
+
+/** Outside of any, the root of the file system. */
+const findWorkingTree = (folder: string): string =>
+  folder === dirname(folder) || existsSync(join(folder, ".git")) ? folder : findWorkingTree(dirname(folder));
+
+function typeOf(entry: Pick<Stats, "isFile" | "isDirectory">): EntryType {
+  if (entry.isDirectory()) return "folder";
+  return entry.isFile() ? "file" : "other";
 }

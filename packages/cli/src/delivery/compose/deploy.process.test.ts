@@ -1,6 +1,7 @@
 /** On a real cluster. Its node need not run containers: what counts is what the cluster is given. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { processorName } from "@aether/core/internal/workloads/spec/processors";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import {
   hasRegistry,
@@ -9,6 +10,7 @@ import {
   startRegistry,
   withPassword,
 } from "@aether/node/internal/testing/image-registry";
+import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { saveImage } from "../../testing/image-archive.ts";
@@ -49,7 +51,8 @@ it(
     const file = join(folder, "compose.yaml");
     const blueprint = join(folder, "blueprint.toml");
     const engine = join(operator.folder, "engine");
-    writeFileSync(engine, '#!/bin/sh\ncase $1 in save) echo layers >"${2#--output=}";; esac\n', { mode: 0o755 });
+    saveImage(`${engine}.tar`, processorName(process.arch));
+    writeFileSync(engine, '#!/bin/sh\ncase $1 in save) cp "$0.tar" "${2#--output=}";; esac\n', { mode: 0o755 });
     operator.env["AETHER_BUILD_ENGINE"] = engine;
     expectExit(await operator.bootstrap(), 0);
 
@@ -62,6 +65,7 @@ it(
     };
     await expect.poll(container, { timeout: 90_000, interval: 1_000 }).toMatchObject({
       image: { name: "web-image.tar" },
+      processors: [processorName(process.arch)],
       container: { args: ["--verbose"], assets: [{ file: { name: "html.folder.tar" }, path: "/www" }] },
       files: [{ path: "/run/secrets/token", content: "${secrets:shop/token}" }],
     });
@@ -73,7 +77,7 @@ it(
           { name: "shop/web.DB_PASSWORD", revision: 1 },
         ],
       });
-    expect(await aether(0, "deploy", file, "--detach")).not.toContain("the secret");
+    expect(await aether(0, "deploy", file, "--detach")).not.toMatch(/the secret|logging is left out/);
     writeFileSync(join(folder, "token.txt"), "second");
     expect(await aether(0, "deploy", file, "--dry-run")).toContain("shop/token would get a new value");
     await expectRevision(1);
@@ -146,6 +150,56 @@ it.skipIf(!hasRegistry())(
     expect(await deploy("new", "--dry-run", "--replace")).toContain(
       "an earlier image had VOLUME /data, so the volume image-data keeps it",
     );
+  },
+);
+
+it.skipIf(!hasRegistry())(
+  "apply, deploy and a git source make one release of a project, whose moved tag is listed",
+  { timeout: 300_000 },
+  async () => {
+    const folder = projectWith({
+      ".gitignore": ".env",
+      ".env": "DB_PASS=first",
+      "html/index.html": "hello",
+      "conf/app.ini": "a=1",
+    });
+    const registry = await startRegistry(dirname(folder));
+    onTestFinished(() => registry.close());
+    const pushImage = async (StopSignal: string) => {
+      const archive = join(dirname(folder), "image.tar");
+      saveImage(archive, "amd64", { Volumes: { "/data": {} }, StopSignal });
+      return (await pushArchive(registry, "blog", archive)).latest;
+    };
+    await pushImage("SIGINT");
+    // No node has this label, so the release stays under way, whether or not the node could run its image.
+    const nowhere = "x-aether: { constraints: { labels: { rack: none } } }";
+    const keys = 'environment: { DB: "pg://blog:${DB_PASS}@db" }, volumes: [./html:/www:ro, ./conf:/conf]';
+    const upstream = new Upstream(folder);
+    upstream.commit("first", {
+      "compose.yaml": `name: blog\nservices:\n  posts: { image: "${registry.host}/blog", ${keys}, ${nowhere} }\n`,
+    });
+    const file = join(folder, "compose.yaml");
+
+    expect.soft(await aether(2, "diff", file, "--owner", "git:blog")).toContain("a variable that is not set");
+    expect.soft(await aether(0, "apply", file, "--yes", "--detach")).toContain("the secret blog/DB_PASS is set");
+    await aether(0, "diff", file);
+    writeFileSync(join(folder, ".env"), "DB_PASS=second");
+    expect.soft(await aether(6, "diff", file)).toContain("would get a new value");
+    await aether(0, "deploy", file, "--detach");
+    await aether(0, "git", "add", folder, "--name", "blog", "--path", "compose.yaml", "--detach");
+    const readStatus = async () => (await operator.run("git", "status", "-o", "json")).stdout;
+    await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);
+    expect(await readStatus()).toMatch(/"applied": ?\{/);
+    await aether(0, "diff", file, "--owner", "git:blog");
+    expect.soft((await aether(0, "app", "deployment", "list", "--all")).match(/posts\.\d/g)).toEqual(["posts.1"]);
+
+    expect.soft(await aether(0, "workload", "show", "posts")).toContain("/blog:latest@sha256:");
+    // The registries of the other tests are gone, which fails the command after its list.
+    const listMoved = async (): Promise<unknown> =>
+      JSON.parse((await operator.run("workload", "image", "list", "--moved", "-o", "json")).stdout);
+    expect.soft(await listMoved()).toMatchObject({ images: [] });
+    const movedTo = await pushImage("SIGQUIT");
+    expect(await listMoved()).toMatchObject({ images: [{ fullName: "blog/posts", tag: "latest", movedTo }] });
   },
 );
 

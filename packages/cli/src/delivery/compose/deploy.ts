@@ -1,7 +1,7 @@
-/** What `aether deploy compose.yaml` does besides deploying a blueprint. */
+/** What `aether deploy` and `aether apply` do with a Compose file, besides deploying a blueprint. */
 import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
-import { levelFor } from "@aether/core/internal/kernel/features";
+import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
@@ -9,21 +9,22 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { confirmEmptyStart } from "./empty-start.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
-import { grantRemedy, readClusterNetwork, usualNetwork } from "./cluster-network.ts";
-import { findingText, importProject, locateBlueprint, type Imported } from "./load.ts";
-import { allItems } from "../../base/context/list-items.ts";
-import { volumesRoute } from "../../base/placement/volumes.ts";
+import { convertDraft, convertForCluster, reviseDraft } from "@aether/node/internal/delivery/compose/for-cluster";
+import { listWarnedNotes, type ComposeInput, type Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { warn } from "../../workloads/workload/warnings.ts";
-import { listStoredVolumes } from "./convert/stored-volumes.ts";
-import { readClusterImages, unreadImages } from "./images.ts";
-import { fitLimits, readRunningSpecs, targetAt, toTemplates } from "./fit-limits.ts";
-import { withholdLabelRoutes } from "./withheld-routes.ts";
+import { readClusterState } from "./cluster-state.ts";
+import { thisComputer } from "./computer.ts";
+import { readImages, unreadImages } from "./images.ts";
+import { warnOfNew } from "./known-warnings.ts";
+import { findingText, locateBlueprint, nameFiles, orRefuse, readInput } from "./load.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
   /** Asks before a bound folder with files starts empty. Call it after `forCluster`. */
-  readonly confirmEmptyStart: () => Promise<void>;
+  readonly confirmEmptyStart: (isAgreed?: boolean) => Promise<void>;
+  /** Prints those that are new since the last deployment. Call it after `forCluster`. */
+  readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;
   /** The blueprint as this cluster can take it. Only its warnings hold there. */
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
@@ -32,48 +33,50 @@ export function readComposeBlueprint(
   call: Invocation,
   shell: Shell,
   choices: Choices,
-  readImages = readClusterImages,
+  findImages = readImages,
 ): ComposeBlueprint {
-  // Until the cluster is asked, the application is taken to have no grant.
-  const assumed = { ...usualNetwork, hostNetworkRemedy: grantRemedy(choices.name ?? "APPLICATION") };
-  let imported = importProject(call, shell.env, choices, undefined, undefined, assumed);
-  const complete = completeBlueprint(imported);
-  const convertForCluster = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
-    // Also where an operator deploys for a tenant, whose containers could swap a mounted part of a volume for a link.
-    const isTenant = (complete.tenant ?? ownTenant) !== undefined;
-    const network = await readClusterNetwork(api, complete, isTenant);
-    const volumes = listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items, complete.renames);
-    const specs = await readRunningSpecs(api, complete);
-    const running = toTemplates(specs);
-    const destination = { volumes, running, lacksMountOptions: !network.supports("mountOptions"), isTenant };
+  const computer = thisComputer(shell.env);
+  const input = readInput(nameFiles(call, computer), computer, choices);
+  return prepareProject(input, shell, (flag) => call.switched(flag), findImages);
+}
+
+export function prepareProject(
+  input: ComposeInput,
+  shell: Shell,
+  isSwitched: (flag: "label-routes" | "start-empty") => boolean,
+  findImages = readImages,
+): ComposeBlueprint {
+  let imported = orRefuse(() => convertDraft(input));
+  const draft = completeBlueprint(imported);
+  let isNew = true;
+  const convert = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
+    const cluster = await readClusterState(api, draft, ownTenant);
+    isNew = cluster.specs.size === 0;
+    const target = orRefuse(() => reviseDraft({ input, draft: imported, cluster, addsLabelRoutes: isSwitched("label-routes") }));
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
-    const images = network.supports("processors")
-      ? await readImages(complete, shell, api, ownTenant)
-      : unreadImages(complete, `the cluster is below feature level ${levelFor("processors")}`);
-    const convert = (withholdsLabelRoutes: boolean): Imported =>
-      importProject(call, shell.env, choices, undefined, destination, { ...network, withholdsLabelRoutes }, images);
-    imported = convert(false);
-    if (!call.switched("label-routes"))
-      imported = (await withholdLabelRoutes(api, imported.blueprint, [...specs.values()], () => convert(true))) ?? imported;
-    return completeBlueprint(imported);
+    const images = levelSupports(cluster.featureLevel, "processors")
+      ? await findImages(locateBlueprint(target.draft), shell, { api, tenant: draft.tenant ?? ownTenant })
+      : unreadImages(target.draft.blueprint, `the cluster is below feature level ${levelFor("processors")}`);
+    const converted = orRefuse(() => convertForCluster(target, images));
+    if (converted.limitsNote !== undefined) shell.err(`note: ${converted.limitsNote}\n`);
+    imported = converted;
+    return fitToCluster(completeBlueprint(imported), api, shell);
   };
   let fitted: Promise<Blueprint> | undefined;
   return {
-    ...complete,
+    ...draft,
     storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
-    confirmEmptyStart: async () => (call.switched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
-    forCluster: (api, ownTenant) =>
-      (fitted ??= convertForCluster(api, ownTenant)
-        .then((blueprint) => fitToCluster(blueprint, api, shell))
-        .then((blueprint) => fitLimits(blueprint, targetAt(api, ownTenant), shell))),
+    confirmEmptyStart: async (isAgreed = false) =>
+      isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell, isAgreed),
+    warnOfNew: (warnings, clusterId) =>
+      warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew).then(() => warnings),
+    forCluster: (api, ownTenant) => (fitted ??= convert(api, ownTenant)),
   };
 }
 
 function completeBlueprint(imported: Imported): Blueprint {
-  const { blueprint, notes } = imported;
-  const told = notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
-  const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
-  return { ...locateBlueprint(imported), warnings };
+  const notes = listWarnedNotes(imported).map((note) => `${findingText(note)}; ${note.remedy}`);
+  return { ...locateBlueprint(imported), warnings: [...notes, ...imported.blueprint.warnings] };
 }
 
 /** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */

@@ -2,13 +2,17 @@
 import { confirmOnTerminal } from "../../base/terminal/confirm.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import type { Converted } from "./convert/blueprint.ts";
+import type { Converted } from "@aether/node/internal/delivery/compose/convert/blueprint";
 
-export async function confirmEmptyStart({ name, emptied }: Pick<Converted, "name" | "emptied">, shell: Shell): Promise<void> {
+export async function confirmEmptyStart(
+  { name, emptied }: Pick<Converted, "name" | "emptied">,
+  shell: Shell,
+  isAgreed: boolean,
+): Promise<void> {
   if (emptied.length === 0) return;
   const lines = emptied.map(({ folder, why }) => printable(`  ${folder}: ${why}`));
   const finding = ["these have files that are not uploaded, so their services will find them empty:", ...lines].join("\n");
   const remedy = `bring the data afterwards with aether import data ${name}, as docs/guides/delivery/compose-move.md shows`;
   shell.err(`warning: ${finding}\nYou can ${remedy}.\n`);
-  await confirmOnTerminal(shell, `This starts ${name} without those files`, false);
+  await confirmOnTerminal(shell, `This starts ${name} without those files`, isAgreed);
 }

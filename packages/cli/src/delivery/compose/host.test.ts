@@ -3,11 +3,10 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { limitsOf, type Sized } from "@aether/core/internal/workloads/spec/limits";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
-import { fitLimits } from "./fit-limits.ts";
+import { fitLimits } from "@aether/node/internal/delivery/compose/fit-limits";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
-import { findGrantCommand } from "./convert/host-access.ts";
+import { findGrantCommand } from "@aether/node/internal/delivery/compose/convert/host-access";
 
 const MiB = 2 ** 20;
 
@@ -17,14 +16,9 @@ function importWeb(keys: string) {
 }
 
 /** "reserved/limit" of MiB, and of thousandths of a core. */
-async function deployWeb(keys: string, { level = 7, running = undefined as Sized | undefined, tenant = "" } = {}) {
-  const target = {
-    ownTenant: tenant || undefined,
-    readLevel: async () => level,
-    readRunning: async () => new Map(running && [["web", running]]),
-  };
-  const shell = { err: () => undefined } as unknown as Shell;
-  const { services } = await fitLimits(importWeb(keys).blueprint, target, shell);
+function deployWeb(keys: string, { level = 7, running = undefined as Sized | undefined, tenant = "" } = {}) {
+  const cluster = { isTenant: tenant !== "", featureLevel: level };
+  const { services } = fitLimits(importWeb(keys).blueprint, cluster, new Map(running && [["web", running]])).blueprint;
   const { template } = toSpec(services[0]!.workload.file, {});
   const limits = limitsOf(template);
   return `${template.resources.memoryBytes / MiB}/${limits.memoryBytes / MiB} ${template.resources.cpuMillis}/${limits.cpuMillis}`;
@@ -40,19 +34,19 @@ describe("resources", () => {
       "512/2048 250/2000",
     ],
     ["x-aether: { memory: 2GiB }", "2048/2048 50/0"],
-  ])("of { %s } are %s", async (keys, expected) => {
-    expect(await deployWeb(keys)).toBe(expected);
+  ])("of { %s } are %s", (keys, expected) => {
+    expect(deployWeb(keys)).toBe(expected);
   });
 
-  it("stay as 0.6.0 has deployed them, until the file states a reservation", async () => {
+  it("stay as 0.6.0 has deployed them, until the file states a reservation", () => {
     const running = { resources: { cpuMillis: 500, memoryBytes: 1_024 * MiB, diskBytes: 0 } };
-    expect(await deployWeb("", { running })).toBe("1024/1024 500/500");
-    expect(await deployWeb("mem_reservation: 256m", { running })).toBe("256/0 500/500");
+    expect(deployWeb("", { running })).toBe("1024/1024 500/500");
+    expect(deployWeb("mem_reservation: 256m", { running })).toBe("256/0 500/500");
   });
 
-  it("are reserved in full for a tenant, and in a cluster of 0.6.0", async () => {
-    expect(await deployWeb("", { level: 6 })).toBe("1024/1024 500/500");
-    expect(await deployWeb("mem_reservation: 256m, mem_limit: 2g", { tenant: "acme" })).toBe("2048/2048 500/500");
+  it("are reserved in full for a tenant, and in a cluster of 0.6.0", () => {
+    expect(deployWeb("", { level: 6 })).toBe("1024/1024 500/500");
+    expect(deployWeb("mem_reservation: 256m, mem_limit: 2g", { tenant: "acme" })).toBe("2048/2048 500/500");
   });
 });
 

@@ -3,7 +3,7 @@ import { parseImageConfig } from "@aether/core/internal/workloads/spec/image-set
 import { requiredCapabilities } from "@aether/core/internal/workloads/spec/required-capabilities";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import type { ServiceImage } from "./convert/conversion.ts";
+import type { ServiceImage } from "@aether/node/internal/delivery/compose/convert/conversion";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 

@@ -3,14 +3,12 @@ import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
-import type { Api } from "../../base/context/api.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { buildForNodes, readArchiveSettings } from "../../workloads/artifact/image-processors.ts";
 import { readKnownProcessors } from "../../workloads/artifact/processors.ts";
 import { readRegistrySettings, type AskingCluster } from "../../workloads/registry/image-settings.ts";
-import type { ServiceImage, ServiceImages } from "./convert/conversion.ts";
-import { readRunning } from "./fit-limits.ts";
+import type { ServiceImage, ServiceImages } from "@aether/node/internal/delivery/compose/convert/conversion";
 
 const partsOf = ({ services, jobs = [] }: Blueprint) => [...services, ...jobs];
 
@@ -42,18 +40,6 @@ export async function readImages(blueprint: Blueprint, shell: Shell, cluster?: A
   for (const { name, workload } of parts)
     images.set(name, await (cluster === undefined ? readImage(workload).catch(asFault) : readImage(workload)));
   return images;
-}
-
-/** With the volumes that each service has now, which it keeps also if its new image does not declare them. */
-export async function readClusterImages(
-  blueprint: Blueprint,
-  shell: Shell,
-  api: Api,
-  ownTenant?: string,
-): Promise<ServiceImages> {
-  const images = await readImages(blueprint, shell, { api, tenant: blueprint.tenant ?? ownTenant });
-  const running = await readRunning(api, blueprint);
-  return new Map([...images].map(([name, image]) => [name, { ...image, mounted: running.get(name)?.volumes ?? [] }]));
 }
 
 function asFault(error: unknown): ServiceImage {

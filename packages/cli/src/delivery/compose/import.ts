@@ -7,10 +7,10 @@ import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
-import type { Note, ServiceImages, WantedSecret } from "./convert/conversion.ts";
+import type { Note, ServiceImages, WantedSecret } from "@aether/node/internal/delivery/compose/convert/conversion";
 import { findingLines, importProject, locateBlueprint, shownPath } from "./load.ts";
 import { readImages, unreadImages } from "./images.ts";
-import { findGrantCommand } from "./convert/host-access.ts";
+import { findGrantCommand } from "@aether/node/internal/delivery/compose/convert/host-access";
 
 interface Step {
   readonly command: string;

@@ -5,9 +5,9 @@ import { parse } from "smol-toml";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { thisComputer } from "./computer.ts";
-import { convertProject } from "./convert/blueprint.ts";
+import { convertProject } from "@aether/node/internal/delivery/compose/convert/blueprint";
 import { importProject } from "./load.ts";
-import { readProject } from "./read/project.ts";
+import { readProject } from "@aether/node/internal/delivery/compose/read/project";
 import { projectWith } from "./testing/folder.ts";
 
 type Files = Parameters<typeof projectWith>[0];
@@ -335,7 +335,7 @@ describe("what cannot be carried over", () => {
     [web("extends: { file: compose.yaml, service: web }"), /circle/],
     [web("image: again"), /:4: services.web.image is given twice/],
     [web("x-a: &a [*a]"), /more than 100000 values or 32 levels/],
-    [web("sysctls: [vm.swappiness=1]"), /:2: in the blueprint of services.web, a container cannot have its own vm.swappiness/],
+    [web("sysctls: [vm.swappiness=1]"), /:4: services.web.sysctls: a container cannot have its own vm.swappiness/],
     [web("volumes: [/a]\nscale: 2"), /:4: each instance of web would have its own copy/],
     [`${web("volumes: [a:/a]")}volumes: { a: { driver: rexray } }`, /:5: volumes.a.driver cannot be carried over/],
     [

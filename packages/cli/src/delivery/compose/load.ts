@@ -1,105 +1,65 @@
 /** From the command line to a checked blueprint. */
 import { delimiter, dirname, join, relative, resolve } from "node:path";
-import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { Failure, usage } from "../../base/terminal/failure.ts";
+import { usage, type Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { thisComputer } from "./computer.ts";
-import { convertProject, type Converted } from "./convert/blueprint.ts";
-import type { Destination } from "./convert/stored-volumes.ts";
-import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
-import { withoutLabelProxies } from "./convert/labels/routes.ts";
-import type { Computer } from "./read/computer.ts";
-import { readProject, readVariables, type Project } from "./read/project.ts";
-import { ComposeFault } from "./read/tree.ts";
+import type { ClusterNetwork, ServiceImages } from "@aether/node/internal/delivery/compose/convert/conversion";
+import type { Destination } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
+import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
+import { findOverrideFile } from "@aether/node/internal/delivery/compose/read/override-file";
+import { readProject, readVariables, type Request } from "@aether/node/internal/delivery/compose/read/project";
+import { ComposeFault } from "@aether/node/internal/delivery/compose/read/tree";
+import {
+  listFindings,
+  toBlueprint,
+  type ComposeInput,
+  type Finding,
+  type Imported,
+} from "@aether/node/internal/delivery/compose/to-blueprint";
+import { composeNames } from "@aether/node/internal/sources/git/commit-rules";
 
-export interface Imported extends Converted {
-  /** Where the blueprint would be. Its paths are relative to that. */
-  readonly path: string;
-  readonly blueprint: Blueprint;
-  readonly variables: Project["variables"];
-}
+/** `unread`: a warning for an override file that is not among the files. */
+type NamedFiles = Request & { readonly unread: readonly ComposeFault[] };
 
-const usualNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-
-/** `call` has the argument `file` and `composeFlags`. Throws a Failure with all that is refused. */
+/** `call` has the argument `file` and `composeFlags`. Throws a Failure with all that is refused, as the next two functions do. */
 export function importProject(
   call: Invocation,
   env: Computer["env"],
   choices: Choices = {},
   to?: string,
-  destination: Destination = { volumes: [] },
+  destination?: Destination,
   network?: ClusterNetwork,
   images?: ServiceImages,
 ): Imported {
   const computer = thisComputer(env);
+  const input = readInput(nameFiles(call, computer), computer, choices, to);
+  return orRefuse(() => toBlueprint(input, destination, network, images));
+}
+
+export function nameFiles(call: Invocation, computer: Computer, file = call.args["file"] ?? "."): NamedFiles {
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
-  try {
-    const named = resolve(homePath(call.args["file"] ?? "."));
-    const { files, unread } = findFiles(named, paths("override"), paths("variables"), computer);
-    const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
-    const request = { files, envFiles: paths("variables"), profiles: call.texts("profile") };
-    const project = withoutLabelProxies(readProject(request, computer));
-    const convert = (target: Destination): Imported | readonly Finding[] => {
-      const converted = convertProject(project, computer, dirname(path), choices.name, target, network, images);
-      const refusals = converted.notes.filter(({ kind }) => kind === "refused");
-      if (refusals.length > 0) return refusals;
-      const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);
-      if ("ok" in parsed)
-        return { ...converted, notes: [...unread, ...converted.notes], path, blueprint: parsed.ok, variables: project.variables };
-      return parsed.errors.map(({ line, message, expected }) => {
-        const origin = converted.originOf(line);
-        return { ...origin, message: `in the blueprint of ${origin.key || "the project"}, ${message}`, remedy: expected };
-      });
-    };
-    return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
-  } catch (error) {
-    throw error instanceof ComposeFault ? refusal([{ ...error.place, message: error.message, remedy: error.remedy }]) : error;
-  }
+  const found = orRefuse(() => findFiles(resolve(homePath(file)), paths("override"), paths("variables"), computer));
+  return { ...found, envFiles: paths("variables"), profiles: call.texts("profile") };
 }
 
-/**
- * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get
- * copies still, unless the project has volumes that it would lose by that.
- */
-function convertOrCopy(convert: (target: Destination) => Imported | readonly Finding[], destination: Destination): Imported {
-  const usual = convert(destination);
-  if ("blueprint" in usual) return usual;
-  const mounted = [...(destination.running?.values() ?? [])].flatMap(({ volumes }) => volumes);
-  const mayCopy = mounted.every(({ seed, path, ofApplication }) => (seed ?? ofApplication) === undefined && path !== "");
-  const withCopies = mayCopy ? convert({ ...destination, needsCopies: true }) : usual;
-  if (!("blueprint" in withCopies)) throw refusal(usual);
-  const causes = usual.map((cause): Note => ({
-    ...cause,
-    kind: "changed",
-    message: `filled binds are read-only copies, or else ${cause.message}`,
-  }));
-  return { ...withCopies, notes: [...causes, ...withCopies.notes] };
+export function readInput(named: NamedFiles, computer: Computer, choices: Choices, to?: string): ComposeInput {
+  const path = resolve(to ?? join(dirname(named.files[0] ?? ""), "blueprint.toml"));
+  const project = orRefuse(() => readProject(named, computer));
+  const warnings = [...named.unread, ...project.warnings];
+  return { project: { ...project, warnings }, computer, path, around: fileEnvironment(path, computer.env), choices };
 }
 
-/** `--strategy` skips a service with volumes. So filled binds are copies if every service can take the strategy then. Undefined otherwise. */
-function convertForStrategy(
-  convert: (target: Destination) => Imported | readonly Finding[],
-  destination: Destination,
-  { strategy = "immediate" }: Choices,
-): Imported | undefined {
-  if (strategy === "immediate") return undefined;
-  const convertWithoutSkips = (target: Destination): Imported | readonly Finding[] => {
-    const imported = convert(target);
-    if (!("blueprint" in imported) || imported.blueprint.services.every(({ content }) => !content.inPlace)) return imported;
-    return [
-      { ...imported.originOf(1), message: "two releases cannot run side by side", remedy: "for volumes, leave --strategy out" },
-    ];
-  };
+export function orRefuse<T>(convert: () => T): T {
   try {
-    return convertOrCopy(convertWithoutSkips, destination);
+    return convert();
   } catch (error) {
-    if (error instanceof Failure) return undefined;
-    throw error;
+    throw refusal(listFindings(error));
   }
 }
 
@@ -115,27 +75,24 @@ export function locateBlueprint({ blueprint, path }: Imported): Blueprint {
 /** As in Compose, a folder's override file counts only if no file is named. */
 function findFiles(named: string, overrides: readonly string[], envFiles: readonly string[], computer: Computer) {
   const isFolder = computer.inspect(named)?.isFolder === true;
-  const firstOf = (paths: readonly string[]) => paths.find((path) => computer.inspect(path) !== undefined);
   const listed = isFolder
     ? readVariables(named, envFiles, computer)["COMPOSE_FILE"]?.split(delimiter).filter(Boolean)
     : undefined;
   if (listed?.length) return { files: [...listed.map((path) => resolve(named, path)), ...overrides], unread: [] };
-  const main = isFolder ? firstOf(usualNames.map((name) => join(named, name))) : named;
+  const main = isFolder
+    ? composeNames.map((name) => join(named, name)).find((path) => computer.inspect(path) !== undefined)
+    : named;
   if (main === undefined) throw usage(`there is no compose.yaml in ${printable(named)}`, "name the Compose file");
-  const usual = firstOf(["yml", "yaml"].map((ending) => `${main.replace(/\.ya?ml$/, "")}.override.${ending}`));
+  const usual = findOverrideFile(main, computer);
   if (usual === undefined || overrides.includes(usual)) return { files: [main, ...overrides], unread: [] };
   if (isFolder) return { files: [main, usual, ...overrides], unread: [] };
-  const note: Note = {
-    kind: "changed",
-    file: usual,
-    line: 1,
-    message: "it is not read, as with compose -f",
-    remedy: "add it with --override",
-  };
+  const note = new ComposeFault(
+    { file: usual, line: 1, key: "" },
+    "it is not read, as with compose -f",
+    "add it with --override",
+  );
   return { files: [main, ...overrides], unread: [note] };
 }
-
-type Finding = Omit<Note, "kind">;
 
 /** Short where it lies below the current folder. */
 export const shownPath = (path: string): string => (relative(".", path).startsWith("..") ? path : relative(".", path));

@@ -3,8 +3,8 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { listScopedNames } from "@aether/core/internal/workloads/spec/feature-uses";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { usualNetwork } from "./cluster-network.ts";
-import type { ClusterNetwork } from "./convert/conversion.ts";
+import { usualNetwork } from "@aether/node/internal/delivery/compose/for-cluster";
+import type { ClusterNetwork } from "@aether/node/internal/delivery/compose/convert/conversion";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 

@@ -37,8 +37,7 @@ function playCluster({
   };
   const page = {
     index: 1,
-    routings: [{ service: "web", routes }],
-    services: [{ name: "web", application: "shop", fullName: "shop/web", sides: [{ workload: "web" }] }],
+    services: [{ name: "web", application: "shop", fullName: "shop/web", routes, sides: [{ workload: "web" }] }],
     volumes: Object.entries(volumes).map(([name, usedBytes]) => ({
       id: `web.0.${name}`,
       fullName: `shop/web.0.${name}`,
@@ -200,6 +199,14 @@ describe("a host in Traefik's labels", () => {
     const asked = await deployWeb(keys, later, {}, "label-routes");
     expect(asked.routes).toMatchObject(routed);
     expect(asked.web.labels).toBeUndefined();
+  });
+
+  it("below deploy becomes a route of a running project only on request, and then stays one", async () => {
+    const ofSwarm = `deploy: { ${keys} }`;
+    const running = { memoryLimitBytes: 0 };
+    expect(await deployWeb(ofSwarm, running)).toMatchObject({ routes: [], told: expect.stringContaining("--label-routes") });
+    const asked = await deployWeb(ofSwarm, running, {}, "label-routes");
+    expect((await deployWeb(ofSwarm, { ...running, labels: asked.web.labels })).routes).toMatchObject(routed);
   });
 
   it("becomes a route in a project of a later release, or whose labels have made a route before", async () => {

@@ -9,7 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readBytes } from "../../base/terminal/text-file.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
-import type { Imported } from "./load.ts";
+import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 
 export interface StoredSecret {
   readonly name: string;

@@ -63,7 +63,10 @@ export const run: Run = async (call, shell) => {
   return withApplications(call, shell, async (connection) => {
     const fitted =
       "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
-    const warningsOfFile = earlyWarnings ?? warn(shell, fileWarnings(fitted));
+    const warningsOfFile =
+      "warnOfNew" in blueprint && !isDry
+        ? await blueprint.warnOfNew(fileWarnings(fitted), connection.context.cluster.id)
+        : (earlyWarnings ?? warn(shell, fileWarnings(fitted)));
     // What would be refused is refused before anything is uploaded.
     const copy = await fitCopyFields(connection.api, copyFields);
     const unanswered = { ...(await buildRequest(fitted, connection, call, shell, true)), ...copy };

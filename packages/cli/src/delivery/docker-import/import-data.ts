@@ -20,7 +20,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { openStream } from "../../workloads/exec/stream.ts";
-import { toName } from "../../workloads/import/workload-file.ts";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
 import { readService, readServices, servicesNamed, withApplications } from "../deploy/targets.ts";
 import { DockerHost, projectLabel, type DockerContainer } from "./docker-host.ts";
 import { pairVolumes, type Pair, type Service, type Source } from "./pairs.ts";

@@ -1,7 +1,7 @@
 /** Finds the data of each volume on the Docker host: it is what the same service has mounted at the same path there. */
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { toName } from "../../workloads/import/workload-file.ts";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
 import { serviceLabel, type DockerContainer, type DockerMount } from "./docker-host.ts";
 
 export interface Service {

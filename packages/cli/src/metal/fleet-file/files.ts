@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { isForeign, isForeignBySize, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
+import { composeNames } from "@aether/node/internal/sources/git/commit-rules";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -52,7 +53,7 @@ export const isDocumentName = (name: string): boolean => /^[^.].*\.(?:toml|(?<!\
 /** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, none of other tools, and none of folders in it. */
 async function filesAt(path: string, onForeign: (file: ForeignFile) => void): Promise<readonly string[]> {
   if (/\.ya?ml$/i.test(path))
-    throw usage(`${printable(path)} is YAML`, "this command takes TOML and JSON; for a Compose file: aether import compose FILE");
+    throw usage(`${printable(path)} is YAML`, "only a git source decrypts a SOPS file; see: aether secret set --help");
   if (path === "-" || (await stat(path).catch(() => null))?.isDirectory() !== true) return [path];
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
@@ -65,9 +66,12 @@ async function filesAt(path: string, onForeign: (file: ForeignFile) => void): Pr
     else onForeign(foreign);
   }
   if (files.length > 0) return files;
+  const compose = composeNames.find((name) => names.includes(name));
   throw usage(
     `${printable(path)} has no .toml or .json file${candidates.length > 0 ? " of Aether's" : ""}`,
-    "folders inside it are not searched: name each of them",
+    compose === undefined
+      ? "folders inside it are not searched: name each of them"
+      : `a Compose file is read only if it is named: ${printable(join(path, compose))}`,
   );
 }
 

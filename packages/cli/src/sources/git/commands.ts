@@ -65,6 +65,7 @@ export const gitCommands: readonly CommandSpec[] = [
       { line: "aether git add https://git.example.org/ops/fleet.git --path live --prune", about: "" },
       { line: "aether git add git@example.org:ops/fleet --ssh-key @key --known-hosts hosts", about: "" },
       { line: "aether git add https://git.example.org/shop.git --ref HEAD", about: "its default branch" },
+      { line: "aether git add https://git.example.org/shop.git --path compose.yaml", about: "" },
       { line: "aether git add ./fleet --interval 2s", about: "a folder, for a local cluster" },
     ],
     args: [{ name: "url", about: "https://HOST/PATH, ssh://USER@HOST/PATH or USER@HOST:PATH" }],

@@ -54,6 +54,12 @@ export async function expectProcessor(
   );
 }
 
+/** An image is built for one processor. Its workload names that also while all known nodes have it, since a node with another may join. */
+export async function readBuiltProcessors(archive: string): Promise<OnlyOn> {
+  const { processors = [] } = (await readArchiveSettings(archive).catch(unlessFailure)) ?? {};
+  return processors.length === 0 ? undefined : processors;
+}
+
 function unlessFailure(error: unknown): undefined {
   if (!(error instanceof Failure)) throw error;
 }

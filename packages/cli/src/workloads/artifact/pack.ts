@@ -15,7 +15,7 @@ export async function withPackedFolder<T>(folder: string, use: UsePacked<T>, asC
  * What `git add -A` would commit of the folder: no ignored file, and no folder without a file. Undefined outside a working tree, or without
  * git.
  */
-async function listCommittable(folder: string): Promise<ReadonlySet<string> | undefined> {
+export async function listCommittable(folder: string): Promise<ReadonlySet<string> | undefined> {
   const words = ["-c", "core.fsmonitor=false", "ls-files", "-z", "--cached", "--others", "--exclude-standard"];
   const listed = await runToEnd("git", words, { cwd: folder, maxBuffer: 2 ** 28, timeout: 60_000 });
   if (listed.error !== null) return undefined;

@@ -26,15 +26,18 @@ export const knowsProcessorsKey = async (api: Api, pool: string): Promise<boolea
   (await clusterSupports(api, "processors")) &&
   (await readPool(api, pool)).every(({ agent }) => levelSupports(agent?.level, "processors"));
 
-const readPool = async (api: Api, pool: string) => (await readActiveAgents(api)).filter(({ agent }) => agent?.pool === pool);
-
-/** Undefined stands for the nodes that do not answer. */
-async function askNodes(api: Api, pool: string, only?: readonly string[]): Promise<readonly (string | undefined)[]> {
-  // A tenant may not read nodes. An outage must not look the same, because unknown processors can change a running workload's key.
-  const inPool = await readPool(api, pool).catch((error: unknown) => {
+/** A tenant may not read nodes, and finds none. An outage must not look the same, because unknown processors can change a running workload's key. */
+async function readPool(api: Api, pool: string) {
+  const all = await readActiveAgents(api).catch((error: unknown) => {
     if (error instanceof Failure && !isOutage(error)) return [];
     throw error;
   });
+  return all.filter(({ agent }) => agent?.pool === pool);
+}
+
+/** Undefined stands for the nodes that do not answer. */
+async function askNodes(api: Api, pool: string, only?: readonly string[]): Promise<readonly (string | undefined)[]> {
+  const inPool = await readPool(api, pool);
   try {
     const nodes = inPool.filter(({ name }) => only?.includes(name) ?? true);
     // An agent of 0.6.0 or later has told the cluster its platform, which is then also known while the node is away.

@@ -20,7 +20,8 @@ import { streamPart, verifyManifest, type FindPart } from "./appliance.ts";
 import { assemble, convertDisk, inspectDisk, openDisk } from "./disks.ts";
 import { cannotImport, type ForeignMachine } from "./machine.ts";
 import { readExport } from "./read-export.ts";
-import { describeMachine, toName, type Description, type ImportedDisk } from "./workload-file.ts";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
+import { describeMachine, type Description, type ImportedDisk } from "./workload-file.ts";
 
 interface Output {
   readonly name: string;

@@ -9,7 +9,8 @@ import { readLibvirt } from "./libvirt.ts";
 import type { ForeignMachine } from "./machine.ts";
 import { readOvf } from "./ovf.ts";
 import { readProxmox } from "./proxmox.ts";
-import { describeMachine, toName } from "./workload-file.ts";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
+import { describeMachine } from "./workload-file.ts";
 import { parseDescriptor } from "./xml.ts";
 
 const readFixture = (name: string): string =>

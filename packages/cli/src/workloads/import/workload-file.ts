@@ -1,5 +1,5 @@
 /** The workload file for a foreign machine, and what a person should know of it. */
-import { hash } from "node:crypto";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
 import { furtherNicsMax } from "@aether/core/internal/workloads/spec/bounds";
 import { stringify } from "smol-toml";
 import { cannotImport, type ForeignMachine, type ForeignNic } from "./machine.ts";
@@ -31,21 +31,6 @@ interface Network {
 const MiB = 2 ** 20;
 const GiB = 2 ** 30;
 const spellSize = (bytes: number): string => (bytes % GiB === 0 ? `${bytes / GiB}GiB` : `${Math.ceil(bytes / MiB)}MiB`);
-
-const nameLengthMax = 32;
-
-/**
- * "Büro Server_01" becomes "buro-server-01", and "10 DMZ" becomes "PREFIX-10-dmz". A name that has lost letters ends with a hash,
- * because two port groups under one name would put their machines into one network.
- */
-export function toName(text: string, prefix: string): string {
-  const plain = text.normalize("NFKD").replaceAll(/\p{M}/gu, "").toLowerCase();
-  const words = plain.match(/[a-z\d]+/g) ?? [];
-  const name = (/^[a-z]/.test(words[0] ?? "") ? words : [prefix, ...words]).join("-");
-  if (name.length <= nameLengthMax && !/[^\P{L}a-z]/u.test(plain)) return name;
-  const digest = hash("sha256", plain).slice(0, 5);
-  return `${name.slice(0, nameLengthMax - digest.length - 1).replace(/-$/, "")}-${digest}`;
-}
 
 function nameNetwork(nic: ForeignNic | undefined): Network | null {
   if (nic?.network === undefined) return null;

@@ -82,6 +82,23 @@ export const workloadCommands: readonly CommandSpec[] = [
     load: () => import("./list.ts"),
   },
   {
+    path: ["workload", "image", "list"],
+    summary: "Show the images in use, and the tags that have moved",
+    about:
+      "It changes nothing. To take a tag's new image, deploy its file again.\nSee docs/guides/workloads/container-images.md.",
+    examples: [
+      { line: "aether workload image list", about: "each tag with its digest" },
+      { line: "aether workload image list --moved", about: "asks the registries" },
+    ],
+    args: [],
+    flags: [
+      { name: "moved", kind: "switch", about: "only the tags that now stand for another image" },
+      { name: "tenant", kind: "text", placeholder: "NAME", about: "this tenant's, in place of your own" },
+    ],
+    outputs: allOutputs,
+    load: () => import("./images.ts"),
+  },
+  {
     ...verb("show", "Show a workload, what its instances use, and why it waits"),
     flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
     outputs: allOutputs,

@@ -7,11 +7,12 @@ import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { listCheckedUses } from "@aether/core/internal/workloads/spec/feature-level";
+import { fitTagToLevel } from "@aether/core/internal/workloads/spec/image-tag";
 import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
-import { buildForNodes, expectProcessor, readArchiveSettings } from "../artifact/image-processors.ts";
+import { buildForNodes, expectProcessor, readArchiveSettings, readBuiltProcessors } from "../artifact/image-processors.ts";
 import { knowsProcessorsKey, readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type OnlyOn, type Processors } from "../artifact/runnable.ts";
 import type { Api } from "../../base/context/api.ts";
@@ -66,7 +67,7 @@ export async function pinnedSpec(
         async () => readKnownProcessors(connection.api, pool, (await running())?.nodes),
         shell,
       );
-      return pinArchive(archive, `the image of ${text}`);
+      return { ...(await pinArchive(archive, `the image of ${text}`)), onlyOn: await readBuiltProcessors(archive) };
     }
     if (from === "registry") {
       const { pinWorkloadImage } = await import("../registry/pin-image.ts");
@@ -123,7 +124,8 @@ const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: stri
 /** Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
 async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, api: Api): Promise<WorkloadSpec> {
   const spec = limitsRollouts === true && (await clusterSupports(api, "rollouts")) ? { ...plain, limitsRollouts } : plain;
-  return fitSignalToLevel(spec, () => readFeatureLevel(api));
+  const readLevel = () => readFeatureLevel(api);
+  return fitSignalToLevel(await fitTagToLevel(spec, readLevel), readLevel);
 }
 
 /** `known` stands in for a machine's image that the cluster has released. */

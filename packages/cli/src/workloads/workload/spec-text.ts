@@ -9,6 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { describeLimits } from "@aether/core/internal/workloads/spec/limits";
 import { listHostAccess } from "@aether/core/internal/workloads/spec/privileges";
+import { unlessOnlyTagIsMissing, withImageTag } from "@aether/core/internal/workloads/spec/image-tag";
 
 type Facts = Readonly<Record<string, string | undefined>>;
 
@@ -22,8 +23,8 @@ export const resourcesText = ({ diskBytes, ...others }: Amounts): string =>
   limitsText({ ...others, ...(diskBytes > 0 && { diskBytes }) });
 
 const pairs = (labels: WorkloadSpec["labels"], sign = "="): string[] => Object.entries(labels).map((pair) => pair.join(sign));
-const fileText = (file: Template["image"]): string | undefined =>
-  file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
+const fileText = (file: Template["image"], tag?: string): string | undefined =>
+  file && ("reference" in file ? withImageTag(file.reference, tag) : `${file.name} (${file.digest.slice(0, 19)})`);
 
 /** Those that a machine does not have by default. */
 const devicesText = ({ firmware, secureBoot, tpm, diskBus, nicModel, display, cpuModel }: NonNullable<Template["vm"]>): string =>
@@ -69,7 +70,8 @@ function containerText(container: NonNullable<Template["container"]>): string {
 export const commandText = (words: readonly string[]): string =>
   words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" ");
 
-export function specFacts({ type, schedule, tenant, labels, priority, spread, constraints, template }: WorkloadSpec): Facts {
+export function specFacts(spec: WorkloadSpec): Facts {
+  const { type, schedule, tenant, labels, priority, spread, constraints, template } = spec;
   const placing = [
     `pool ${constraints.pool}`,
     constraints.classes.length === 0 ? [] : `class ${constraints.classes.join(" or ")}`,
@@ -86,7 +88,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
       .join(", "),
     schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
     timeout: template.timeoutMs === undefined ? undefined : durationText(template.timeoutMs),
-    image: fileText(template.image),
+    image: fileText(template.image, spec.imageTag),
     cdrom: fileText(template.vm?.cdrom),
     devices: template.vm && devicesText(template.vm),
     artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
@@ -106,6 +108,6 @@ const fieldsOf = ({ template, ...others }: WorkloadSpec): Record<string, unknown
 
 export function changedFields(before: WorkloadSpec, after: WorkloadSpec): readonly string[] {
   const old = fieldsOf(before);
-  const now = fieldsOf(after);
+  const now = fieldsOf(unlessOnlyTagIsMissing(after, before));
   return Object.keys({ ...old, ...now }).filter((field) => !isDeepStrictEqual(old[field], now[field]));
 }

@@ -16,7 +16,7 @@ export const crashesMax = 2;
 const refusalsMax = 3;
 
 /** Why the candidate has failed at once, without a deadline; undefined if it has not. */
-export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+export function brokenBy({ placements, mayComplete }: Side, { requestedAt }: DeploymentRow): string | undefined {
   // Placements from before this deployment was requested are not held against it.
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt);
   const crashed = own.find(({ row }) => (row.report?.state.restarts ?? 0) >= crashesMax);
@@ -24,7 +24,9 @@ export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): 
     const why = statusText(crashed);
     return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`;
   }
-  const ended = own.find(({ row }) => row.stop === null && (row.ended === "failed" || row.ended === "succeeded"));
+  const ended = own.find(
+    ({ row }) => row.stop === null && (row.ended === "failed" || (row.ended === "succeeded" && mayComplete !== true)),
+  );
   if (ended !== undefined) return `${nameOf(ended)} has ended: ${statusText(ended)}`;
   const [refused] =
     [...Map.groupBy(own, ({ row }) => row.slot).values()].find(

@@ -63,6 +63,7 @@ import { abort } from "./steering-rules.ts";
 import { takeOverEvents } from "./volume-binding.ts";
 import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 import { forgetEarlierHolder } from "./reused-id.ts";
+import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -200,7 +201,10 @@ function planChange(world: World, declared: BoundService, force: boolean | undef
 }
 
 /** The leader adds a `checkRoute` to each release. That route is copied into the blueprint's content, so that it never counts as a difference. */
-const comparableTo = ({ spec }: ServiceRelease, content: Content): Content => withCheckRoute(content, spec.template.checkRoute);
+function comparableTo({ spec }: ServiceRelease, content: Content): Content {
+  const routed = withCheckRoute(content, spec.template.checkRoute);
+  return { ...routed, spec: unlessOnlyTagIsMissing(routed.spec, spec) };
+}
 
 function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {
   const { name, content } = declared;

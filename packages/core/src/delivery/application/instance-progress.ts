@@ -44,6 +44,7 @@ function describeInstance(
 ): Omit<InstanceProgress, "name"> {
   const target = `release ${to.release.number}`;
   if (current === undefined) {
+    if (to.ready.some(({ id }) => id === placements[0]?.id)) return { stage: "proving", text: `has completed with ${target}` };
     const isStopping = placements.some(({ row }) => row.ended === null);
     return isStopping ? { stage: "stopping", text: "is stopping" } : { stage: "starting", text: "waits for its node" };
   }

@@ -23,6 +23,7 @@ import type { DeployApplication } from "./commands.ts";
 import { allJobsOf, isBusy, jobsOf, activateStagedJob } from "./jobs.ts";
 import type { JobPlanned } from "./shapes.ts";
 import { services, type Service } from "./state.ts";
+import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
@@ -51,7 +52,7 @@ export function admitJobs(world: World, actor: Identity, command: Deploy): reado
       );
     const refusal = declareRefusal(world, actor, name, spec, dryRun);
     if (refusal !== null) return refusal;
-    admitted.push({ name, spec });
+    admitted.push({ name, spec: unlessOnlyTagIsMissing(spec, row?.staged?.spec ?? row?.spec) });
   }
   return admitted;
 }

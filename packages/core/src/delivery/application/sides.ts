@@ -1,4 +1,5 @@
 /** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
+import { supports } from "../../cluster/cluster/state.ts";
 import { activeOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
@@ -6,7 +7,7 @@ import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
 import { isStateful } from "../../scheduling/plan/careful-update.ts";
-import { isReady } from "../../workloads/placement/instances.ts";
+import { hasFinished, isReady } from "../../workloads/placement/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service, ServiceRow } from "./state.ts";
 
@@ -19,8 +20,9 @@ export interface Side {
   readonly slots: number;
   /** The workload's placements that run this release. */
   readonly placements: readonly Placement[];
-  /** The newest ready placement of each of its slots. */
+  /** The newest ready placement of each of its slots. One that has done its work counts too: see `mayComplete`. */
   readonly ready: readonly Placement[];
+  readonly mayComplete?: true;
 }
 
 export interface Sides {
@@ -119,8 +121,38 @@ function computeSide(world: World, { id: service, row: serviceRow }: Service, re
     .filter((each) => isSameJson(templateAt(owner, each), release.spec.template));
   const own = world.by(placements, "workload", workload).filter(({ row }) => revisions.includes(row.revision));
   const unstopped = own.filter(({ row }) => !isStoppedIn(serviceRow, row.slot));
-  return { release, workload, size, slots, placements: unstopped, ready: newestReady(world, unstopped, slots) };
+  const ready = newestReady(world, unstopped, slots);
+  const side = { release, workload, size, slots, placements: unstopped, ready };
+  if (!mayComplete(world, release) || replacesRunning(world, service, serviceRow.stable, side)) return side;
+  const completed = unstopped.filter(
+    (each) => each.row.ended === "succeeded" && Number(each.row.slot) < slots && hasFinished(each, owner.run),
+  );
+  return {
+    ...side,
+    mayComplete: true,
+    ready: [...new Map([...completed, ...ready].map((each) => [each.row.slot, each])).values()],
+  };
 }
+
+/** Whether the exit code 0 means that an instance has done its work. A route or a check says that it was meant to keep running. */
+const mayComplete = (world: World, { routes, spec: { template } }: ServiceRelease): boolean =>
+  template.restart.when !== "always" &&
+  routes.length === 0 &&
+  (template.health ?? template.readiness) === undefined &&
+  supports(world, "completedServices");
+
+/** A release that exits in place of one that kept running has more likely a wrong command than finished work. */
+function replacesRunning(world: World, service: string, stable: ServiceRelease | null, side: Side): boolean {
+  if (stable === null || stable.number === side.release.number) return false;
+  const own = new Set(side.placements.map(({ id }) => id));
+  const earlier = world.by(placements, "workload", workloadName(service, stable)).filter(({ id }) => !own.has(id));
+  const newest = earlier.toSorted((a, b) => b.row.placed.at - a.row.placed.at)[0]?.row;
+  // A release in place has stopped the earlier instance by now.
+  return newest !== undefined && (newest.ended === null || newest.stop !== null);
+}
+
+export const hasCompleted = ({ ready, size }: Side): boolean =>
+  size > 0 && ready.length >= size && ready.every(({ row }) => row.ended === "succeeded");
 
 /** One for each slot below `size`. An instance that has moved is left to its new placement. */
 export function newestReady(world: World, all: readonly Placement[], size: number): readonly Placement[] {

@@ -80,6 +80,8 @@ export const AddressFields = Schema.Struct({
   sharedWith: Schema.optionalKey(listOf(Name, 64)),
   /** It has a ready instance. Set only for those that wait for it without using it, and so see no endpoint. Feature level 7. */
   isReady: Schema.optionalKey(Schema.Literal(true)),
+  /** It has run once, and ended well, so nobody waits for it any longer. Feature level 8. */
+  hasCompleted: Schema.optionalKey(Schema.Literal(true)),
 });
 
 /** The id is the service's name. */

@@ -1,6 +1,6 @@
 /** What a service's lasting address should be, by the rows of its workloads and deployments. */
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
-import { computeSides } from "../application/sides.ts";
+import { computeSides, hasCompleted } from "../application/sides.ts";
 import { services, type Service } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -56,11 +56,12 @@ function ofService(world: World, service: Service): AddressRow | undefined {
   const weights = running.length < 2 ? [wholeWeight] : [wholeWeight - (split ?? 0), split ?? 0];
   // A first release in place has the service's name already. Its users start as soon as it is healthy, and must not be refused.
   const isHidden = stable === undefined && split === null && candidate?.release.inPlace !== true;
-  return buildAddress(
+  const address = buildAddress(
     releases.map(({ spec }) => spec),
     isHidden ? [] : running.map(({ workload, release }, at) => buildSide(workload, weights[at] ?? 0, release.spec)),
     releases[0]?.drain.requestsMs ?? defaultDrain.requestsMs,
   );
+  return address && running.length > 0 && running.every(hasCompleted) ? { ...address, hasCompleted: true } : address;
 }
 
 /** During a deployment the address has the ports of both the stable and the candidate release. */

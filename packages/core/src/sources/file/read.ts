@@ -3,7 +3,7 @@ import { isTable, locateFaults, type ConfigError } from "../../config/toml/file.
 import type { Path } from "../../config/toml/positions.ts";
 import { declaredJob } from "../../delivery/blueprint/job.ts";
 import { fitPart, type ReadCluster } from "../../delivery/blueprint/machine-disks.ts";
-import { parseBlueprint } from "../../delivery/blueprint/parse.ts";
+import { parseBlueprint, type Blueprint } from "../../delivery/blueprint/parse.ts";
 import type { ParsedScaling } from "../../delivery/blueprint/scaling.ts";
 import { declaredService } from "../../delivery/blueprint/service.ts";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
@@ -180,15 +180,24 @@ function readApplication(document: TextDocument, { around, stage: chosen, name: 
     name: chosenName,
     stage: "stages" in document.tree ? chosen : undefined,
   });
-  if ("errors" in parsed) return failed(document, parsed.errors);
-  const { name, tenant, stage, copy, services, jobs = [], warnings } = parsed.ok;
+  return "errors" in parsed ? failed(document, parsed.errors) : declareApplication(document, parsed.ok);
+}
+
+/** The blueprint's paths are relative to the Compose file. A fault of the whole application stands at that file's first line. */
+export function declareComposeProject(file: string, blueprint: Blueprint): Part {
+  const positions = { of: () => ({ line: 1, column: 1 }), has: () => false };
+  return declareApplication({ file, tree: {}, positions }, blueprint);
+}
+
+function declareApplication(document: Document, blueprint: Blueprint): Part {
+  const { name, tenant, stage, copy, services, jobs = [], warnings } = blueprint;
   const build = (pins: Pins): DeclaredApplication => {
     const specOf = (workload: ParsedWorkload) => ({ ...pins.spec(workload), ...(tenant !== undefined && { tenant }) });
     return {
       ...(tenant !== undefined && { tenant }),
       ...(stage !== undefined && { stage }),
       ...copy,
-      ...(parsed.ok.renames && { renames: parsed.ok.renames }),
+      ...(blueprint.renames && { renames: blueprint.renames }),
       services: services.map((service) => {
         const settings = { ...service.settings, ...(service.scaling && { scaling: pins.policy(service.scaling) }) };
         return declaredService({ ...service, settings }, specOf(service.workload));
@@ -199,7 +208,7 @@ function readApplication(document: TextDocument, { around, stage: chosen, name: 
   const parts = [...services, ...jobs];
   const workloads = parts.map(({ workload }) => workload);
   const scalings = services.flatMap(({ scaling }) => scaling ?? []);
-  const fit = (at: number, readCluster: ReadCluster) => parts[at] && fitPart(parsed.ok, parts[at], readCluster);
+  const fit = (at: number, readCluster: ReadCluster) => parts[at] && fitPart(blueprint, parts[at], readCluster);
   return {
     objects: [{ kind: "application", name, document, path: ["name"], workloads, scalings, fit, build }],
     faults: [],
@@ -210,7 +219,7 @@ function readApplication(document: TextDocument, { around, stage: chosen, name: 
   };
 }
 
-function repeatedObjects(objects: readonly FileObject[]): readonly PlacedFault[] {
+export function repeatedObjects(objects: readonly FileObject[]): readonly PlacedFault[] {
   return [...Map.groupBy(objects, idOf).values()].flatMap(([first, ...others]) =>
     others.map((each) =>
       placeAt(each, { message: `${objectText(each)} is also in ${first?.document.file}`, hint: "keep one of the two" }),

@@ -88,7 +88,7 @@ function findLoss(object: ObjectShown, text: string, envFiles: ReadonlyMap<strin
     spec: ({ file, sources }) => {
       const pinned = sources.map(({ key, from, text: named }) => [
         key,
-        from === "registry" ? { reference: named } : artifactOf(named),
+        from === "registry" ? { reference: named.replace(/:[^/@:]*@/, "@") } : artifactOf(named),
       ]);
       return toSpec(file, Object.fromEntries(pinned) as Pinned);
     },

@@ -56,6 +56,8 @@ class Malformed extends Error {
 /** Reads one file after another. A later value wins, and may use the earlier ones. No fault quotes a value. */
 export class EnvFiles {
   readonly warnings = new Set<string>();
+  /** The first text that has used a variable which is not set. */
+  firstUnset: string | undefined;
   readonly #values = new Map<string, string>();
   #chars = 0;
   readonly #env: ReferenceSources["env"];
@@ -165,8 +167,10 @@ export class EnvFiles {
         const value = this.#inherited(name) ?? this.#values.get(name);
         const isSet = value !== undefined && (colon !== ":" || value !== "");
         // The variable is not named: it may be the rest of a password with a $.
-        if (!isSet && operator === undefined)
+        if (!isSet && operator === undefined) {
+          this.firstUnset ??= owner;
           this.warnings.add(`${owner} uses a variable that is not set, which counts as empty; set it, ${literally}`);
+        }
         if (!isSet && operator === "?")
           throw new Malformed(`${owner} needs the variable ${name}`, text.slice(from, end) || "set it");
         // The word after the operator replaces the value: with `+` if the variable is set, with `-` if it is not.

@@ -12,6 +12,7 @@
 import { unpacksByDefault } from "../spec/archives.ts";
 import { normaliseSchedule } from "../spec/cron.ts";
 import { firmwareVolumes } from "../spec/firmware.ts";
+import { findImageTag } from "../spec/image-tag.ts";
 import { storeKeys } from "../spec/keys/convert.ts";
 import { conversionOrder, inOrder, storedOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
@@ -46,6 +47,9 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   // 1 is also the default, so the spec must note that the file has written it: only then do host rollouts keep to it.
   if (spec.type === "daemon" && file.max_unavailable === 1) spec.limitsRollouts = true;
   if (file.backup !== undefined) spec.backup = buildBackupPolicy(file.backup);
+  const imageTag =
+    file.image !== undefined && pinned.image !== undefined && "reference" in pinned.image ? findImageTag(file.image) : undefined;
+  if (imageTag !== undefined) spec.imageTag = imageTag;
   return withAddedFieldsInPlace(spec);
 }
 

@@ -4,6 +4,7 @@ import { isTable, type Table } from "../../config/toml/file.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { firmwareVolumes } from "../spec/firmware.ts";
 import { takesImageSignal } from "../spec/image-signal.ts";
+import { withImageTag } from "../spec/image-tag.ts";
 import { containerKeys, containerSections } from "../spec/keys/container.ts";
 import { loadKeys } from "../spec/keys/convert.ts";
 import type { Declarations, WorkloadSection } from "../spec/keys/declaration.ts";
@@ -32,7 +33,7 @@ export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false
   const pinned: Record<string, Pinned["image"]> = {};
   const source = (key: string, pin: Pinned["image"]): string | undefined => {
     pinned[key] = pin;
-    return pin && ("reference" in pin ? pin.reference : nameOf(pin));
+    return pin && ("reference" in pin ? withImageTag(pin.reference, spec.imageTag) : nameOf(pin));
   };
   const usual = (usualKeys ??= withoutUndefined(toFile(toSpec({}, {}), () => undefined)));
   const full = withoutUndefined(toFile(spec, source)) as WorkloadFile;

@@ -86,7 +86,7 @@ export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
   template.peers !== undefined ||
   (template.vm?.network ?? template.vm?.nics) !== undefined;
 
-const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
+export const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
   (ended === "succeeded" || (ended === "failed" && stop === null)) && !retired && report?.state.run === run;
 
 /**

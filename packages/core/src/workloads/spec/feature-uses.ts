@@ -72,6 +72,7 @@ function* usesOutsideTemplate(spec: WorkloadSpec): Iterable<FeatureUse> {
     yield use("extendedSchedules", "a schedule with L, W, # or @every");
   // Files of earlier releases have this key, so the command leaves `limitsRollouts` out in a cluster where no rollout runs.
   if (spec.limitsRollouts !== undefined) yield use("rollouts", "a daemon's max_unavailable for rollouts");
+  if (spec.imageTag !== undefined) yield use("imageTags", "the tag of an image");
   if (spec.service !== undefined) yield use("applications", "[[services]]");
   if (spec.application !== undefined) yield use("applicationJobs", "[[jobs]]");
   if ((backup?.volumes?.length ?? 0) > plainVolumesMax)

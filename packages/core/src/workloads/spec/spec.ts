@@ -104,6 +104,8 @@ export const WorkloadSpec = Schema.Struct(
     before: optional(listOf(Name, 32)),
     /** Set by the cluster: a job's name within its application, if that is not its id. Feature level 7. */
     shortName: optional(Name),
+    /** Of an image in a registry: see image-tag.ts. Feature level 8. */
+    imageTag: optional(matching(/^\w[\w.-]{0,127}$/, "the tag of an image")),
   }),
 );
 export type WorkloadSpec = typeof WorkloadSpec.Type;

@@ -33,6 +33,7 @@ import { bindSpec } from "../names/bind.ts";
 import { nicRefusal } from "../network/decide.ts";
 import { hostAccessRefusal } from "../host-grant/refusal.ts";
 import { listLimitKeys } from "../spec/limits.ts";
+import { unlessOnlyTagIsMissing } from "../spec/image-tag.ts";
 
 const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
@@ -69,7 +70,8 @@ export function declareWorkload(
     hostAccessRefusal(world, undefined, spec.tenant ?? null, [spec.template]);
   if (refusal !== null) return refusal;
 
-  const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
+  const row = world.get(workloads, id)?.row;
+  const changes = eventsTo(id, row, { spec: unlessOnlyTagIsMissing(spec, row?.spec), state: "running" });
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };

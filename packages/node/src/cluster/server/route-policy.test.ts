@@ -58,7 +58,7 @@ describe("role × route", () => {
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; vmRoutes: get; " +
-        "owners: list get; images: resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
+        "owners: list get; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events; diagnostics: metrics",
@@ -80,7 +80,7 @@ describe("role × route", () => {
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +
         "privateNetwork: refusals check; vmRoutes: get set remove; " +
-        "owners: list get remove; images: resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
+        "owners: list get remove; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; " +

@@ -2,10 +2,12 @@
 import { posix } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { matchesList } from "@aether/core/internal/identity/signature/trust";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { kindsOfTree } from "@aether/core/internal/sources/file/file-kinds";
 import { isForeign, isForeignBySize, noteForeign, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import {
+  declareComposeProject,
   kindOf,
   noteLeftOutOfCopy,
   readFiles,
@@ -16,14 +18,18 @@ import {
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
+import type { ProjectPorts } from "./commit-projects.ts";
+import { composeNames, isComposeFile, isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 export interface CommitFiles {
   readonly objects: readonly FileObject[];
   readonly sopsFiles: readonly TreeEntry[];
+  /** What Compose projects have in clear, by the paths of the secrets that it becomes. */
+  readonly clearSecrets: ReadonlyMap<string, Uint8Array>;
   readonly foreign: readonly ForeignFile[];
   readonly faults: readonly PlacedFault[];
   readonly notes: readonly string[];
@@ -41,11 +47,13 @@ const isHidden = ({ path }: TreeEntry): boolean => posix.basename(path).startsWi
 export class FileReader {
   readonly #tree: CommitTree;
   readonly #spec: SourceSpec;
+  readonly #ports: ProjectPorts;
   /** The files that others include, by their paths. */
   readonly #included = new Map<string, ReturnType<FileEnvironment["readText"]>>();
   #includedBytes = 0;
 
-  constructor(tree: CommitTree, spec: SourceSpec) {
+  constructor(tree: CommitTree, spec: SourceSpec, ports: ProjectPorts) {
+    this.#ports = ports;
     this.#tree = tree;
     this.#spec = spec;
   }
@@ -54,11 +62,11 @@ export class FileReader {
   async readAll(): Promise<CommitFiles> {
     const { entries, foreign, skipped } = await this.#listFiles();
     const documents: TextDocument[] = [];
-    const parts: ReadFiles[] = [];
+    const parts: Omit<ReadFiles, "clusters">[] = [];
     const fleet: TextDocument[] = [];
     const faults: PlacedFault[] = [];
     const notes: string[] = [];
-    for (const entry of entries.filter((each) => !isSops(each))) {
+    for (const entry of entries.filter((each) => !isSops(each) && !isComposeFile(each.path))) {
       const document = readDocument(entry.path, await this.#tree.read(entry));
       if ("message" in document) {
         faults.push(document);
@@ -74,9 +82,21 @@ export class FileReader {
     // The secrets of a branch would replace those of production.
     const isCopy = this.#spec.appName !== undefined;
     if (isCopy) notes.push(...entries.filter(isSops).map(({ path }) => noteLeftOutOfCopy(path)));
+    const sopsFiles = isCopy ? [] : entries.filter(isSops);
+    const converted = await this.#readProjects(
+      entries.filter(({ path }) => isComposeFile(path)),
+      sopsFiles,
+    );
+    const clearSecrets = new Map<string, Uint8Array>();
+    for (const { file, blueprint, secrets, notes: warnings } of converted.projects) {
+      parts.push({ ...declareComposeProject(file, blueprint), warnings });
+      for (const [name, value] of secrets) clearSecrets.set(inTenant(name, this.#spec.tenant ?? blueprint.tenant), value);
+    }
+    faults.push(...converted.faults);
     return {
       objects: parts.flatMap((part) => part.objects),
-      sopsFiles: isCopy ? [] : entries.filter(isSops),
+      sopsFiles,
+      clearSecrets,
       foreign,
       faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],
       notes: [
@@ -107,6 +127,12 @@ export class FileReader {
     }
   }
 
+  async #readProjects(composeFiles: readonly TreeEntry[], sopsFiles: readonly TreeEntry[]) {
+    if (composeFiles.length === 0) return { projects: [], faults: [] };
+    const { readProjects } = await import("./commit-projects.ts");
+    return readProjects(this.#tree, this.#spec, { composeFiles, sopsFiles }, this.#ports);
+  }
+
   #around(file: string, missing: Set<TreeEntry>): FileEnvironment {
     const typeOf = (written: string): string => {
       const found = this.#tree.find(written, file);
@@ -134,13 +160,15 @@ export class FileReader {
     const listed = this.#spec.paths.map((path) => ({ path, found: this.#listAt(path) }));
     const all = new Map(listed.flatMap(({ found }) => found.map((entry) => [entry.path, entry] as const)));
     const foreign = await this.#findForeign([...all.values()].filter(isRead));
-    const isOwn = (entry: TreeEntry): boolean => isRead(entry) && !foreign.has(entry.path);
+    // Only a path that ends with the file's whole name counts. Earlier releases refused such a path, so no source has ignored its file.
+    const composeFiles = new Set(
+      listed.flatMap(({ path, found }) =>
+        found.filter((entry) => isComposeFile(path) && posix.basename(path) === posix.basename(entry.path)),
+      ),
+    );
+    const isOwn = (entry: TreeEntry): boolean => composeFiles.has(entry) || (isRead(entry) && !foreign.has(entry.path));
     const empty = listed.find(({ found }) => !found.some(isOwn));
-    if (empty !== undefined)
-      throw new InputFault(
-        `the commit has no .toml, .json or .sops.yaml file ${empty.found.some(isRead) ? "of Aether's " : ""}at ${empty.path}`,
-        "folders inside it are not searched; name them with --path, such as --path 'apps/*'",
-      );
+    if (empty !== undefined) throw emptyPathFault(empty.path, empty.found);
     const entries = [...all.values()].filter(isOwn).map(({ path }) => this.#require(path));
     requireFew(entries, bytesMax);
     const skipped = [...all.values()].filter((entry) => !isOwn(entry)).map(({ path }) => path);
@@ -191,6 +219,19 @@ export class FileReader {
       throw new InputFault(`cannot read ${path}: ${found.cause}`, "commit the files themselves, or narrow --path");
     return found;
   }
+}
+
+function emptyPathFault(path: string, found: readonly TreeEntry[]): InputFault {
+  if (isComposeFile(path) && found.length === 0)
+    return new InputFault(`the commit has no file ${path}`, "commit it, or correct --path");
+  const compose = composeNames.find((name) => found.some((entry) => posix.basename(entry.path) === name));
+  const folder = isComposeFile(path) ? posix.dirname(path) : path;
+  return new InputFault(
+    `the commit has no .toml, .json or .sops.yaml file ${found.some(isRead) ? "of Aether's " : ""}at ${path}`,
+    compose === undefined
+      ? "folders inside it are not searched; name them with --path, such as --path 'apps/*'"
+      : `a Compose file is read only if it is named: aether git set NAME --path ${shellWord(posix.join(folder, compose))}`,
+  );
 }
 
 function requireFew(entries: readonly TreeEntry[], bytesAllowed: number): void {

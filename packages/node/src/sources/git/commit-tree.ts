@@ -21,6 +21,8 @@ export interface TreeEntry {
 
 /** About 150,000 entries. */
 const listingBytesMax = 16 * 2 ** 20;
+/** As in Linux. */
+const pathCharsMax = 4_096;
 /** Of one artifact. */
 const exportLimits = { bytes: 512 * 2 ** 20, entries: 50_000, pathBytes: 1_024 };
 const types: Readonly<Record<string, TreeEntry["type"]>> = { "040000": "folder", "120000": "link", "160000": "submodule" };
@@ -58,7 +60,9 @@ export class CommitTree {
   childrenOf = ({ path }: TreeEntry): readonly TreeEntry[] => this.#children.get(path) ?? [];
 
   /** The file or folder that `written` names beside the file `from`, or why there is none. */
-  find(written: string, from = ""): TreeEntry | { readonly cause: string } {
+  find(written: string, from = ""): TreeEntry | { readonly cause: string; readonly isMissing?: true } {
+    // The search for links below takes time by the square of the length.
+    if (written.length > pathCharsMax) return { cause: `its path has more than ${pathCharsMax} characters` };
     const path = posix.join(posix.dirname(from), written).replace(/\/$/, "").replace(/^\.$/, "");
     if (/^[/~]/.test(written) || /^\.\.(?:\/|$)/.test(path)) return { cause: "it lies outside of the repository" };
     const parts = path.split("/");
@@ -67,7 +71,7 @@ export class CommitTree {
       if (type === "link") return { cause: `${above} is a symbolic link, which is not followed` };
       if (type === "submodule") return { cause: `${above} is a submodule, which is not fetched` };
     }
-    return this.#entries.get(path) ?? { cause: "the commit has no such file" };
+    return this.#entries.get(path) ?? { cause: "the commit has no such file", isMissing: true };
   }
 
   /** The caller limits the size. */

@@ -25,7 +25,7 @@ export async function compareWithBase(
   ports: SecretPorts,
 ): Promise<readonly Comparison[]> {
   const { spec, base, next } = commits;
-  const files = await unlessUnreadable(new FileReader(base.tree, spec).readAll());
+  const files = await unlessUnreadable(new FileReader(base.tree, spec, base.pinner.projectPorts).readAll());
   if (files === undefined) return [];
   const comparisons: Comparison[] = [];
   for (const object of files.objects.filter((each) => ids.has(idOf(each)))) {
@@ -33,8 +33,7 @@ export async function compareWithBase(
     if (isChanged !== undefined) comparisons.push({ id: idOf(object), isChanged });
   }
   const compared = next.reading.secrets.filter(({ path }) => ids.has(secretId(path)));
-  const earlier =
-    compared.length === 0 ? undefined : await unlessUnreadable(readSecrets(base.tree, files.sopsFiles, spec, ports));
+  const earlier = compared.length === 0 ? undefined : await unlessUnreadable(readSecrets(base.tree, files, spec, ports));
   for (const { path, sealed } of compared) {
     // Equal values are sealed to equal bytes, whereas SOPS gives another ciphertext each time.
     const before = earlier?.secrets.find((secret) => secret.path === path);

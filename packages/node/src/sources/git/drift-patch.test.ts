@@ -28,7 +28,11 @@ function patchFor(committed: string, changed: string) {
   } as unknown as CommitTree;
   const digests = new Map([["id app.jar", { digest: `sha256:${"1".repeat(64)}`, name: "app.jar" }]]);
   const pinner = new Pinner(tree, { world: bench.world, actor: operator, known: [], digests } as unknown as PinnerParts);
-  return makeDriftPatch(bench.world, sourceIn(bench.world), { tree, reader: new FileReader(tree, plainSpec), pinner });
+  return makeDriftPatch(bench.world, sourceIn(bench.world), {
+    tree,
+    reader: new FileReader(tree, plainSpec, pinner.projectPorts),
+    pinner,
+  });
 }
 
 it("a patch that replaces a path by an uploaded artifact says that the repository lacks this code", async () => {

@@ -28,6 +28,7 @@ import { stringify } from "smol-toml";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { inOrderOf, placeEdit, spellAsWritten } from "./blueprint-edits.ts";
 import type { FileReader } from "./commit-files.ts";
+import { isComposeFile } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { applyEdits, listEdits, parseText, withValue } from "./line-edits.ts";
 import type { Pinner } from "./pins.ts";
@@ -138,6 +139,8 @@ function listPasswordLines(object: DeclaredObject): readonly string[] {
 }
 
 async function changeFile(text: string, declared: FileObject, live: ObjectShown | undefined, parts: Parts): Promise<FileChange> {
+  // The edits are those of a blueprint.
+  if (isComposeFile(declared.document.file)) return { kind: "impossible" };
   const edited = live === undefined ? undefined : await editLines(text, declared, live, parts);
   return edited === undefined ? rewriteFile(text, declared, live) : { kind: "edited", text: edited };
 }

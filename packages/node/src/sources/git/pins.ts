@@ -13,11 +13,13 @@ import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { findCommandFault } from "@aether/core/internal/workloads/spec/archives";
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "../../agent/workloads/artifacts/folder.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
 import { orKnownImage, pinObject, readClusterFacts } from "../pin-object.ts";
+import type { ProjectPorts } from "./commit-projects.ts";
 import { buildFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
@@ -30,6 +32,10 @@ export interface PinnerParts {
   readonly known: readonly Pin[];
   /** Gives "host/repository@sha256:…". Throws an InputFault. */
   readonly resolveImage: (name: string) => Promise<string>;
+  /** For such a reference. Throws an InputFault. */
+  readonly readImageSettings: (reference: string) => Promise<ImageSettings>;
+  /** Those of earlier commits, by the reference or the archive's digest. Docker Hub counts each reading as a pull. It is kept up to date. */
+  readonly imageSettings: Map<string, ImageSettings>;
   /** What files and folders of earlier commits gave, by git's id and their name. It is kept up to date. */
   readonly digests: Map<string, Artifact>;
   readonly scratch: string;
@@ -65,6 +71,26 @@ export class Pinner {
     const flake = kind === "host-deployment" ? (spec as { system: { flake?: string } }).system.flake : undefined;
     if (flake !== undefined && !isFlakeLocked(flake)) throw new InputFault(`the flake of ${name} is not locked`, lockedFlakeHint);
     return { kind, name, spec };
+  }
+
+  /** A Compose project follows the settings of the very images that are pinned here. */
+  get projectPorts(): ProjectPorts {
+    const { world, signal } = this.#parts;
+    return { world, signal, describeImage: (source, file) => this.#describeImage(source, file) };
+  }
+
+  async #describeImage(source: Source, file: string): Promise<ImageSettings | undefined> {
+    const { imageSettings, readImageSettings, scratch } = this.#parts;
+    const pin = await this.#pinSource(source, file);
+    if (pin === undefined || source.from === "artifact") return undefined;
+    const key = "reference" in pin ? pin.reference : pin.digest;
+    const archive = this.files.get(key);
+    const read = () =>
+      archive === undefined ? readImageSettings(key) : withArtifactFile(this.#tree, archive, scratch, readArchive);
+    const settings = imageSettings.get(key) ?? (await read());
+    if (imageSettings.size > pinsMax) imageSettings.clear();
+    imageSettings.set(key, settings);
+    return settings;
   }
 
   async #pinWorkload(workload: ParsedWorkload, file: string): Promise<WorkloadSpec> {
@@ -127,6 +153,16 @@ export class Pinner {
     this.files.set(artifact.digest, entry);
     return artifact;
   }
+}
+
+async function readArchive(path: string): Promise<ImageSettings> {
+  const { readArchivedSettings } = await import("../../agent/workloads/archive/image.ts");
+  return readArchivedSettings(path).catch((error: unknown) => {
+    throw new InputFault(
+      `cannot read the image ${basename(path)}: ${errorText(error)}`,
+      "make it with docker save or podman save",
+    );
+  });
 }
 
 /** `use` gets the file, or the folder packed to the same bytes as by `aether apply`. The top of the repository is called "repository". */

@@ -11,9 +11,9 @@ import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { FileReader } from "./commit-files.ts";
+import { FileReader, type CommitFiles } from "./commit-files.ts";
 import { AgeKeyFault, findSecretFault } from "./commit-rules.ts";
-import type { CommitTree, TreeEntry } from "./commit-tree.ts";
+import type { CommitTree } from "./commit-tree.ts";
 import type { Pinner } from "./pins.ts";
 
 export interface SecretPorts {
@@ -39,7 +39,7 @@ export const placedText = ({ file, line, column, message, hint }: PlacedFault): 
 
 /** Throws an InputFault for the first fault that has no line. */
 export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pinner, ports: SecretPorts): Promise<Reading> {
-  const files = await new FileReader(tree, spec).readAll();
+  const files = await new FileReader(tree, spec, pinner.projectPorts).readAll();
   const places = new Map<string, FileObject>();
   const faults = [...files.faults];
   const objects: DeclaredObject[] = [];
@@ -59,19 +59,19 @@ export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pin
     }
   }
   if (faults.length > 0) return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [], foreign: [] };
-  const { secrets, notes } = await readSecrets(tree, files.sopsFiles, spec, ports);
+  const { secrets, notes } = await readSecrets(tree, files, spec, ports);
   return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes], foreign: files.foreign };
 }
 
 export async function readSecrets(
   tree: CommitTree,
-  files: readonly TreeEntry[],
+  { sopsFiles, clearSecrets }: CommitFiles,
   { ageKey, tenant }: SourceSpec,
   ports: SecretPorts,
 ) {
   const secrets = new Map<string, Sealed>();
   const notes: string[] = [];
-  for (const entry of files) {
+  for (const entry of sopsFiles) {
     try {
       if (ageKey === undefined)
         throw new AgeKeyFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
@@ -94,6 +94,12 @@ export async function readSecrets(
       if (error instanceof InputFault) error.message = `${entry.path}: ${error.message}`;
       throw error;
     }
+  }
+  for (const [path, value] of clearSecrets) {
+    if (secrets.has(path)) continue;
+    const fault = findSecretFault(path, secrets);
+    if (fault !== undefined) throw new InputFault(`the secret ${path} ${fault}`, "see docs/guides/sources/git-compose.md");
+    secrets.set(path, await ports.seal(path, value));
   }
   return { secrets: Array.from(secrets, ([path, sealed]) => ({ path, sealed })), notes };
 }

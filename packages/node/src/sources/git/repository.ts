@@ -25,6 +25,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { actorOf, type GitSource } from "@aether/core/internal/sources/git-source/state";
 import { parseId, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { Answer } from "@aether/store/internal/types";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { FileReader } from "./commit-files.ts";
@@ -47,6 +48,7 @@ export interface RepositoryPorts extends SecretPorts {
   readonly submit: (command: Command, actor?: Identity) => Promise<Answer>;
   /** Each throws an InputFault. */
   readonly resolveImage: (name: string, spec: SourceSpec, signal: AbortSignal) => Promise<string>;
+  readonly readImageSettings: (reference: string, spec: SourceSpec, signal: AbortSignal) => Promise<ImageSettings>;
   readonly storeArtifact: (path: string, digest: string, actor: Identity, signal: AbortSignal) => Promise<void>;
 }
 
@@ -55,6 +57,7 @@ export class Repository {
   readonly #folder: string;
   readonly #ports: RepositoryPorts;
   readonly #digests: PinnerParts["digests"] = new Map();
+  readonly #imageSettings: PinnerParts["imageSettings"] = new Map();
   /** So that a refused commit does not ask the registries for every tag at each poll. */
   #resolved: { readonly commit: string; readonly pins: readonly Pin[] } | undefined;
 
@@ -94,11 +97,8 @@ export class Repository {
     await mirror.obtain(commit);
     const tree = await CommitTree.open(commit, mirror.call);
     try {
-      const parts = {
-        tree,
-        reader: new FileReader(tree, source.row.spec),
-        pinner: this.#makePinner(source, commit, tree, signal),
-      };
+      const pinner = this.#makePinner(source, commit, tree, signal);
+      const parts = { tree, pinner, reader: new FileReader(tree, source.row.spec, pinner.projectPorts) };
       const { world, clock } = this.#ports;
       const made = proposed ? proposePatch(world, source, proposed, clock(), parts) : makeDriftPatch(world, source, parts);
       return { commit, ...(await made) };
@@ -161,7 +161,7 @@ export class Repository {
       objects,
       secrets,
       sinceBase: commit.id === row.base ? [] : await this.#compareWithBase(source, mirror, { tree, reading }),
-      neighbours: await this.#readNeighbours(source, tree, objects),
+      neighbours: await this.#readNeighbours(source, tree, objects, signal),
       mentions: this.#findMentions(source, reading),
       pins: pinner.pins,
       notes: cutLines(notes),
@@ -204,9 +204,15 @@ export class Repository {
     }
   }
 
-  async #readNeighbours(source: GitSource, tree: CommitTree, objects: readonly DeclaredObject[]): Promise<readonly Neighbour[]> {
-    const dropped = new Set(listDropped(this.#ports.world, source, objects).map(({ id }) => id));
-    return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(this.#ports.world, source), dropped);
+  async #readNeighbours(
+    source: GitSource,
+    tree: CommitTree,
+    objects: readonly DeclaredObject[],
+    signal: AbortSignal,
+  ): Promise<readonly Neighbour[]> {
+    const { world } = this.#ports;
+    const dropped = new Set(listDropped(world, source, objects).map(({ id }) => id));
+    return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(world, source), dropped, { world, signal });
   }
 
   #findMentions(source: GitSource, { objects, foreign }: Reading): readonly Mention[] {
@@ -229,6 +235,8 @@ export class Repository {
       actor: actorOf(id, spec),
       known: known?.pins ?? [],
       resolveImage: (name) => this.#ports.resolveImage(name, spec, signal),
+      readImageSettings: (reference) => this.#ports.readImageSettings(reference, spec, signal),
+      imageSettings: this.#imageSettings,
       digests: this.#digests,
       scratch: join(this.#folder, "scratch"),
       signal,

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { thisComputer } from "../computer.ts";
-import { ownPathMark } from "../read/long-form.ts";
-import { readProject, type Request } from "../read/project.ts";
-import { toPlain } from "../read/tree.ts";
+import { ownPathMark } from "@aether/node/internal/delivery/compose/read/long-form";
+import { readProject, type Request } from "@aether/node/internal/delivery/compose/read/project";
+import { toPlain } from "@aether/node/internal/delivery/compose/read/tree";
 
 export const composeProgram = join(homedir(), ".cache/aether-compose/bin/docker-compose");
 export const hasOracle = existsSync(composeProgram);

@@ -246,7 +246,9 @@ export class NodeNames {
       directory.instancesOf(serviceOfUsed(service), tenant).length > 0 &&
       directory.addressOf(service, tenant)?.sides.length !== 0;
     const isReady = (service: string): boolean =>
-      isServed(service) || (template.uses?.includes(service) !== true && directory.addressOf(service, tenant)?.isReady === true);
+      isServed(service) ||
+      directory.addressOf(service, tenant)?.hasCompleted === true ||
+      (template.uses?.includes(service) !== true && directory.addressOf(service, tenant)?.isReady === true);
     const absent = (template.waitFor ?? template.uses)?.find(
       (service) => ![workload, serviceOfWorkload(workload)].includes(serviceOfUsed(service)) && !isReady(service),
     );

@@ -6,6 +6,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { SourceBench, sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
+import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { expect, onTestFinished } from "vitest";
 import { digestOfFile } from "../../../agent/workloads/artifacts/folder.ts";
@@ -27,6 +28,8 @@ export class Leader extends SourceBench {
   readonly stored: string[] = [];
   /** The digit of which every tag's digest is made. */
   tag = "1";
+  /** Those of every image, or why the registry does not tell. */
+  imageSettings: ImageSettings | Error = { processors: [], ports: [], volumes: [] };
   repository = this.open();
 
   constructor(settings: Partial<SourceSpec> = {}, ...flags: readonly string[]) {
@@ -55,6 +58,8 @@ export class Leader extends SourceBench {
       lookUp: async (text) => this.secrets.get(text) ?? Promise.reject(new Error(`there is no ${text}`)),
       seal: async (_path, value) => sealPlainly(value),
       resolveImage: async (name) => `${name.replace(/:\w+$/, "")}@sha256:${this.tag.repeat(64)}`,
+      readImageSettings: async () =>
+        this.imageSettings instanceof Error ? Promise.reject(this.imageSettings) : this.imageSettings,
       storeArtifact: async (path, digest) => {
         expect(await digestOfFile(path)).toBe(digest);
         this.stored.push(basename(path));

@@ -1,0 +1,276 @@
+/** A Compose project as the text of a blueprint: docs/handbook/compose.md. */
+import { laid } from "@aether/core/internal/delivery/blueprint/stages";
+import { stringify } from "smol-toml";
+import { toName } from "@aether/core/internal/workloads/names/to-name";
+import type { Computer } from "../read/computer.ts";
+import type { Project } from "../read/project.ts";
+import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
+import { convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
+import {
+  Conversion,
+  overridesOf,
+  unlessEmpty,
+  type ClusterNetwork,
+  type EmptiedFolder,
+  type Note,
+  type ServiceImages,
+  type Table,
+  type Take,
+  type WantedSecret,
+} from "./conversion.ts";
+import { Dependencies } from "./dependencies.ts";
+import { convertEnvironment } from "./environment.ts";
+import { convertCheck, type TcpPorts } from "./healthcheck.ts";
+import { convertProcessors, noteUnreadImages, settingsOf } from "./image-settings.ts";
+import { addImageVolumes } from "./image-volumes.ts";
+import { recogniseImage } from "./known-images.ts";
+import { addLabelledRoutes } from "./labels/routes.ts";
+import { mentionedPorts, readMentions } from "./mentions.ts";
+import { checkNetworks, convertNetworks } from "./networks.ts";
+import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
+import { listSecrets, noteClearPasswords } from "./passwords.ts";
+import { convertPorts } from "./ports.ts";
+import { convertStop } from "./stop.ts";
+import type { Destination } from "./stored-volumes.ts";
+import { Storage } from "./storage.ts";
+import { convertHostAccess, hasHostNetwork, onHostPorts } from "./host-access.ts";
+import { convertResources, fillResources } from "./resources.ts";
+import { showNothing } from "./files.ts";
+
+export interface Converted {
+  readonly name: string;
+  /** Of no use if a note is a refusal. */
+  readonly text: string;
+  readonly notes: readonly Note[];
+  readonly secrets: readonly WantedSecret[];
+  readonly passwords: ReadonlyMap<string, string>;
+  readonly emptied: readonly EmptiedFolder[];
+  /** What in the Compose file a line of the text comes from. */
+  readonly originOf: (line: number) => Place;
+}
+
+/** The name of the application, unless `--name` gives another. */
+export const applicationName = (project: Pick<Project, "name">): string => toName(project.name, "app");
+
+/** `target`: the folder of the blueprint. `name` is also the folder of its secrets. Throws a ComposeFault for a value of the wrong form. */
+export function convertProject(
+  project: Project,
+  computer: Computer,
+  target: string,
+  name = applicationName(project),
+  destination: Destination = { volumes: [] },
+  network?: ClusterNetwork,
+  images?: ServiceImages,
+): Converted {
+  const c = new Conversion(project, computer, target);
+  c.network = network;
+  c.images = images;
+  const nameOf = (key: string): string => serviceName(project, key);
+  checkTop(c);
+  const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
+  const dependencies = new Dependencies(c, mentions);
+  const storage = new Storage(c, name, destination);
+  const allMentions = [...mentions.values()].join("\n");
+  const tables = new Map<string, Table>();
+  for (const [key, service] of project.services) {
+    const take = c.open(service, "service");
+    takeNames(c, take, key, service);
+    const findMentioned = () => hostNamesOf(project, key).flatMap((host) => mentionedPorts(host, allMentions));
+    const own = dependencies.jobs.includes(key)
+      ? { before: dependencies.waitingFor(key).map(nameOf) }
+      : convertServing(c, take, service, findMentioned());
+    // A job is never restarted for ever, so this says nothing new of one.
+    if (textAt(service, "restart") === "no") take("restart");
+    const shown = storage.convert(take, service, nameOf(key));
+    if (!dependencies.jobs.includes(key)) addImageVolumes(c, service, shown, destination);
+    const image = convertImage(c, take, service);
+    tables.set(key, {
+      name: nameOf(key),
+      ...image,
+      ...convertProcessors(c, take, service, "build" in image),
+      ...convertCommand(c, take),
+      ...convertResources(c, take, service),
+      ...convertHostAccess(c, take, service),
+      ...convertEnvironment(c, take, name, nameOf(key)),
+      ...convertPrivileges(c, take),
+      ...own,
+      ...convertStop(take, settingsOf(c, service)),
+      ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
+      ...convertNetworks(c, key, service, mentions.get(key) ?? ""),
+      ...shown,
+    });
+  }
+  const reachable = listReachable(c, tables, dependencies.jobs);
+  for (const [key, table] of tables) {
+    const links = convertLinks(project, key, dependencies.linksOf(key, reachable), mentions.get(key) ?? "");
+    tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
+  }
+  const volumes = storage.finish([...tables.values()]);
+  for (const table of tables.values()) dropEmptyMounts(table);
+  fillDefaults(c, tables, dependencies.jobs);
+  noteUnreadImages(c);
+  notePauses(c, tables);
+  c.reportLeftovers();
+  const rendered = render(
+    project,
+    { name: applicationName(project), ...(volumes.length > 0 && { volumes }) },
+    tables,
+    dependencies.jobs,
+  );
+  noteClearPasswords(c, rendered.text, rendered.originOf);
+  const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
+  return { name, notes, secrets: listSecrets(c), passwords: c.passwords, emptied: [...c.emptied.values()], ...rendered };
+}
+
+function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {
+  const { uses, waitFor } = links;
+  if (uses.length + waitFor.length === 0) return {};
+  return {
+    uses: unlessEmpty(uses.map((other) => serviceName(project, other))),
+    wait_for: waitFor.map((other) => serviceName(project, other)),
+    host_aliases: unlessEmpty(hostAliasesFor(project, key, uses, mentions)),
+  };
+}
+
+/** In the private network a service needs no port for that. */
+function listReachable({ project, network }: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
+  const hasPorts = (key: string) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined;
+  const hasAddress = (key: string) => network?.isEnforcing === true && tables.get(key)?.["host_network"] !== true;
+  return [...tables.keys()].filter((key) => hasPorts(key) || (hasAddress(key) && !jobs.includes(key)));
+}
+
+/** Call it last, since `Storage.finish` adds to these lists. */
+function dropEmptyMounts(table: Table): void {
+  for (const list of Object.keys(showNothing())) if (Array.isArray(table[list])) table[list] = unlessEmpty(table[list]);
+}
+
+function checkTop(c: Conversion): void {
+  const { root, services, warnings } = c.project;
+  const take = c.open(root, "top");
+  for (const key of ["version", "name", "volumes", "secrets", "configs"]) take(key);
+  for (const { place, message, remedy } of warnings) c.note("changed", place, message, remedy);
+  if (services.size === 0)
+    c.note("refused", root.place, "there is no service to run", "add one below services, or choose a --profile");
+  for (const [name, service] of entriesOf(take("services")))
+    if (!services.has(name))
+      c.note(
+        "changed",
+        service.place,
+        `${name} is left out by its profile`,
+        `add --profile ${textsOf(child(service, "profiles"))[0]}`,
+      );
+  checkNetworks(c, take("networks"));
+}
+
+/** names.ts reads them. */
+function takeNames(c: Conversion, take: Take, key: string, service: Node): void {
+  for (const field of ["profiles", "container_name"]) take(field);
+  for (const network of entriesOf(take("networks")).values()) c.open(network, "network-use")("aliases");
+  const name = serviceName(c.project, key);
+  if (name !== key && !("name" in overridesOf(service)))
+    c.note("changed", service.place, `${key} is named ${name}`, "write that in commands; the other services know both names");
+}
+
+/**
+ * Compose keeps an image's `VOLUME`s through restarts. The node refuses to lose one that was not read here, or that a later image has.
+ * The volumes of the well-known images are known here, and a job keeps nothing.
+ */
+function convertMembership(project: Project, key: string, application: string, isJob: boolean): Table {
+  const isKnown = recogniseImage(project.services.get(key))?.dataPath !== undefined;
+  return {
+    require_volumes: isJob || isKnown ? undefined : true,
+    peer_group: application,
+    peer_names: unlessEmpty(ownNamesOf(project, key).filter((alias) => alias !== serviceName(project, key))),
+  };
+}
+
+/** What a job does not have. */
+function convertServing(c: Conversion, take: Take, service: Node, mentioned: readonly number[]): Table {
+  const deploy = c.open(take("deploy"), "deploy");
+  const scale = take("scale");
+  const mode = deploy("mode");
+  const instances = scalarText(deploy("replicas") ?? scale);
+  const isGlobal = scalarText(mode) === "global";
+  if (mode !== undefined && isGlobal) {
+    const message = `${mode.place.key} gives at most one instance to a node, and does not follow the number of nodes`;
+    c.note("changed", mode.place, message, "as under docker compose there is one; for more, write x-aether: {instances: 3}");
+  } else if (mode !== undefined && scalarText(mode) !== "replicated")
+    c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, 'give it a workload file, with type = "job"');
+  const { isFromImage, ...declared } = convertPorts(c, take, service, mentioned);
+  const { ports, routes } = addLabelledRoutes(c, take, service, declared);
+  return {
+    instances: instances && Number(instances),
+    ...(isGlobal && { spread: "node", spread_strict: true }),
+    ports: unlessEmpty(hasHostNetwork(c, service) ? onHostPorts(ports) : ports),
+    routes,
+    ...convertCheck(c, take, service, classifyPorts(service, ports, isFromImage)),
+    restart: convertRestart(c, take),
+  };
+}
+
+/** An image's port may belong to an option that is off, or be moved by a command or a variable. A check of it would never pass. */
+function classifyPorts(service: Node, ports: readonly Table[], isFromImage: boolean): TcpPorts {
+  const count = ports.filter(({ protocol }) => protocol !== "udp").length;
+  if (count === 0) return "none";
+  if (!isFromImage) return "sure";
+  const hasPortVariable = [...entriesOf(child(service, "environment")).keys()].some((name) => /PORT|LISTEN/i.test(name));
+  const isChanged = hasPortVariable || ["command", "entrypoint", "env_file"].some((key) => child(service, key) !== undefined);
+  return count === 1 && !isChanged ? "sure" : "unsure";
+}
+
+/** One note for each default, with the services that get it. */
+function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]): void {
+  const { place } = child(c.project.root, "services") ?? c.project.root;
+  const fill = (key: string, value: unknown, what: string, remedy: string, except: readonly string[] = []): void => {
+    const lacking = [...tables].filter(([name, table]) => table[key] === undefined && !except.includes(name));
+    for (const [, table] of lacking) table[key] = value;
+    if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);
+  };
+  fillResources(c, tables);
+  fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
+  c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
+  const withPrivatePorts = [...tables]
+    .filter(([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true))
+    .map(([name]) => name);
+  if (withPrivatePorts.length > 0)
+    c.note(
+      "changed",
+      place,
+      `${withPrivatePorts.join(", ")}: ports that are not published are closed to everybody outside the cluster`,
+      "to reach one from your computer: aether forward SERVICE PORT",
+    );
+}
+
+/** Aether cannot know whether two instances may use the same files at once, so it stops the old one first. */
+function notePauses(c: Conversion, tables: ReadonlyMap<string, Table>): void {
+  const listOf = (value: unknown): readonly Table[] => (Array.isArray(value) ? value : []);
+  for (const [key, service] of c.project.services) {
+    const { routes, volumes, ports, instances = 1 } = tables.get(key) ?? {};
+    if (instances !== 1 || listOf(routes).length === 0 || listOf(volumes).length === 0) continue;
+    // Instances that share a volume run on one node, where only one of them could have a fixed port.
+    const hasFixedPort = listOf(ports).some(({ host }) => host !== undefined);
+    c.note(
+      "assumed",
+      service.place,
+      `${key} has volumes and one instance, so its visitors get errors during each release`,
+      `if two instances can share these files, name all its volumes and set scale: 2${hasFixedPort ? ", with expose in place of ports" : ""}`,
+    );
+  }
+}
+
+function render({ root, services }: Project, top: Table, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
+  const entry = (list: string, key: string) => ({
+    text: stringify({ [list]: [tables.get(key)] }),
+    origin: services.get(key) ?? root,
+  });
+  const parts = [
+    { text: stringify({ ...top, ...overridesOf(root) }), origin: child(root, "x-aether") ?? root },
+    ...[...tables.keys()].flatMap((key) => (jobs.includes(key) ? [] : entry("services", key))),
+    ...jobs.map((key) => entry("jobs", key)),
+  ].map(({ text, origin }) => ({ lines: [...text.trim().split("\n"), ""], place: origin.place }));
+  const places = parts.flatMap(({ lines, place }) => lines.map(() => place));
+  return {
+    text: parts.flatMap(({ lines }) => lines).join("\n"),
+    originOf: (line: number): Place => places[line - 1] ?? root.place,
+  };
+}

@@ -1,0 +1,37 @@
+/** An absolute path outside the project means a path of the node. Nothing is uploaded, and the path need not exist on this computer. */
+import { posix } from "node:path";
+import { looksLikeFile, type Bind } from "./bound-paths.ts";
+import type { Conversion } from "./conversion.ts";
+import type { Shown } from "./files.ts";
+import { isEngineSocket } from "./host-access.ts";
+
+/** These are files on every node, also where the computer that converts has none. */
+const knownFile = /^\/etc\/(?:os-release|passwd|group|hosts|hostname|machine-id|resolv\.conf)$/;
+/** The engine gives these to every container. */
+const usualDevice = /^\/dev\/(?:null|zero|full|u?random)$/;
+
+export function bindNodePath(
+  c: Conversion,
+  shown: Shown,
+  bind: Pick<Bind, "entry" | "source" | "path" | "isReadOnly">,
+): undefined {
+  const { source, path, isReadOnly } = bind;
+  const { place } = bind.entry;
+  // It becomes `engine_socket`.
+  if (isEngineSocket(source)) return;
+  if (/^\/etc\/(?:localtime|timezone)$/.test(source))
+    return c.note("changed", place, `${source} is left out`, "set TZ in environment");
+  // Since Linux 5.6, /dev/random no longer blocks, which was the reason to bind /dev/urandom over it.
+  if (usualDevice.test(source) && (path === source || (source === "/dev/urandom" && path === "/dev/random")))
+    return c.note("changed", place, `${source} is left out`, `every container has ${path}`);
+  const asFolder = `bind its folder ${posix.dirname(source)} at another path; or, if it is the same on all nodes, copy it into the project`;
+  if (knownFile.test(source) || usualDevice.test(source) || c.computer.inspect(source)?.isFolder === false) {
+    const remedy = source.startsWith("/dev/") ? "name it in devices; to hide a file, bind an empty one of the project" : asFolder;
+    return c.note("refused", place, `${source} is a file, and only folders of a node can be mounted`, remedy);
+  }
+  shown.mounts.push({ source, path, read_only: isReadOnly || undefined });
+  if (looksLikeFile(source))
+    return c.note("changed", place, `${source} looks like a file, and only a folder of a node can be mounted`, asFolder);
+  const remedy = "make it there; if it holds data, keep the service on that node with x-aether: {constraints: {nodes: [NAME]}}";
+  return c.note("changed", place, `${source} is a folder of whichever node has one`, remedy);
+}

@@ -1,0 +1,117 @@
+/** From a project to a checked blueprint. Every command and every git source converts here. */
+import { dirname } from "node:path";
+import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
+import { convertProject, type Converted } from "./convert/blueprint.ts";
+import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
+import { withDeployLabels, withoutLabelProxies } from "./convert/labels/routes.ts";
+import type { Destination } from "./convert/stored-volumes.ts";
+import type { Computer } from "./read/computer.ts";
+import type { Project } from "./read/project.ts";
+import { child, ComposeFault } from "./read/tree.ts";
+import { restateFault } from "./convert/blueprint-faults.ts";
+
+export interface ComposeInput {
+  readonly project: Project;
+  readonly computer: Computer;
+  /** Where the blueprint would be, and what lies beside it. */
+  readonly path: string;
+  readonly around: FileEnvironment;
+  readonly choices: Choices;
+  /** See deploy-labels.ts. */
+  readonly ignoresDeployLabels?: true;
+}
+
+export interface Imported extends Converted {
+  /** Where the blueprint would be. Its paths are relative to that. */
+  readonly path: string;
+  readonly blueprint: Blueprint;
+  readonly variables: Project["variables"];
+}
+
+export type Finding = Omit<Note, "kind">;
+
+export class ComposeRefusal extends Error {
+  readonly findings: readonly Finding[];
+
+  constructor(findings: readonly Finding[]) {
+    super(findings[0]?.message);
+    this.findings = findings;
+  }
+}
+
+/** What is wrong with the project. An error that is not the project's fault is thrown again. */
+export function listFindings(error: unknown): readonly Finding[] {
+  if (error instanceof ComposeRefusal) return error.findings;
+  if (error instanceof ComposeFault) return [{ ...error.place, message: error.message, remedy: error.remedy }];
+  throw error;
+}
+
+/** Throws what `listFindings` explains. */
+export function toBlueprint(
+  input: ComposeInput,
+  destination: Destination = { volumes: [] },
+  network?: ClusterNetwork,
+  images?: ServiceImages,
+): Imported {
+  const { computer, path, around, choices } = input;
+  const project = withoutLabelProxies(input.ignoresDeployLabels === true ? input.project : withDeployLabels(input.project));
+  const convert = (target: Destination): Imported | readonly Finding[] => {
+    const converted = convertProject(project, computer, dirname(path), choices.name, target, network, images);
+    const refusals = converted.notes.filter(({ kind }) => kind === "refused");
+    if (refusals.length > 0) return refusals;
+    const parsed = parseBlueprint(converted.text, around, choices);
+    if ("ok" in parsed) return { ...converted, path, blueprint: parsed.ok, variables: project.variables };
+    return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));
+  };
+  return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
+}
+
+/** Among many files, a stage is for those that have stages. */
+export const withKnownStage = (choices: Choices, { root }: Project): Choices =>
+  child(child(root, "x-aether"), "stages") === undefined ? { ...choices, stage: undefined } : choices;
+
+/** The notes of which a deployment warns. */
+export const listWarnedNotes = ({ notes }: Imported): readonly Note[] =>
+  notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
+
+/**
+ * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get
+ * copies still, unless the project has volumes that it would lose by that.
+ */
+function convertOrCopy(convert: (target: Destination) => Imported | readonly Finding[], destination: Destination): Imported {
+  const usual = convert(destination);
+  if ("blueprint" in usual) return usual;
+  const mounted = [...(destination.running?.values() ?? [])].flatMap(({ volumes }) => volumes);
+  const mayCopy = mounted.every(({ seed, path, ofApplication }) => (seed ?? ofApplication) === undefined && path !== "");
+  const withCopies = mayCopy ? convert({ ...destination, needsCopies: true }) : usual;
+  if (!("blueprint" in withCopies)) throw new ComposeRefusal(usual);
+  const causes = usual.map((cause): Note => ({
+    ...cause,
+    kind: "changed",
+    message: `filled binds are read-only copies, or else ${cause.message}`,
+  }));
+  return { ...withCopies, notes: [...causes, ...withCopies.notes] };
+}
+
+/** `--strategy` skips a service with volumes. So filled binds are copies if every service can take the strategy then. Undefined otherwise. */
+function convertForStrategy(
+  convert: (target: Destination) => Imported | readonly Finding[],
+  destination: Destination,
+  { strategy = "immediate" }: Choices,
+): Imported | undefined {
+  if (strategy === "immediate") return undefined;
+  const convertWithoutSkips = (target: Destination): Imported | readonly Finding[] => {
+    const imported = convert(target);
+    if (!("blueprint" in imported) || imported.blueprint.services.every(({ content }) => !content.inPlace)) return imported;
+    return [
+      { ...imported.originOf(1), message: "two releases cannot run side by side", remedy: "for volumes, leave --strategy out" },
+    ];
+  };
+  try {
+    return convertOrCopy(convertWithoutSkips, destination);
+  } catch (error) {
+    if (error instanceof ComposeRefusal) return undefined;
+    throw error;
+  }
+}

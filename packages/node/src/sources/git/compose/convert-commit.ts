@@ -1,0 +1,143 @@
+/** Shows the commit to the converter as a folder, and takes the steps of `aether deploy compose.yaml`. */
+import { dirname, join, relative } from "node:path";
+import { serialize } from "node:v8";
+import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import type { ServiceImage, ServiceImages } from "../../../delivery/compose/convert/conversion.ts";
+import { serviceName } from "../../../delivery/compose/convert/names.ts";
+import { convertDraft, convertForCluster, reviseDraft } from "../../../delivery/compose/for-cluster.ts";
+import type { Computer } from "../../../delivery/compose/read/computer.ts";
+import { readerOf, type FileSystem } from "../../../delivery/compose/read/file-system.ts";
+import { absolutePath } from "../../../delivery/compose/read/long-form.ts";
+import { findOverrideFile } from "../../../delivery/compose/read/override-file.ts";
+import { readHeading, readProject, type Project } from "../../../delivery/compose/read/project.ts";
+import { child, ComposeFault } from "../../../delivery/compose/read/tree.ts";
+import { findSecretVariables } from "../../../delivery/compose/secret-variables.ts";
+import { listFindings, listWarnedNotes, withKnownStage, type Imported } from "../../../delivery/compose/to-blueprint.ts";
+import { noEnvironment } from "../commit-rules.ts";
+import type { Ask, CommitProject, Order, Outcome } from "./questions.ts";
+
+interface Commit {
+  /** The folder at which the converter finds the repository. It does not exist on the member. */
+  readonly top: string;
+  readonly system: FileSystem;
+  readonly computer: Computer;
+  readonly ask: Ask;
+}
+
+/** The leader plans these in its own process. */
+const outcomeBytesMax = 2 * 2 ** 20;
+const faultsMax = 20;
+
+export function convertCommit({ files, repository, choices }: Order, ask: Ask): Outcome {
+  const commit = openCommit(join("/.commit", repository), ask);
+  const withoutTop = (text: string): string => text.replaceAll(`${commit.top}/`, "").replaceAll("/.commit/", "../");
+  const projects: CommitProject[] = [];
+  const faults: PlacedFault[] = [];
+  for (const main of files) {
+    try {
+      projects.push(convertFile(main, choices, commit));
+    } catch (error) {
+      for (const { file, line, message, remedy } of listFindings(error))
+        faults.push({ file: withoutTop(file), line, column: 1, message: withoutTop(message), hint: remedy });
+    }
+  }
+  const outcome = { projects, faults: faults.slice(0, faultsMax) };
+  if (serialize(outcome).length > outcomeBytesMax) throw new Error(`they give more than ${outcomeBytesMax / 2 ** 20} MiB`);
+  return outcome;
+}
+
+function convertFile(file: string, choices: Order["choices"], commit: Commit): CommitProject {
+  const { top, computer, ask } = commit;
+  const main = join(top, file);
+  const request = { files: [main], envFiles: [], profiles: [] };
+  const heading = readHeading(request, computer);
+  const secretVariables = findSecretVariables(heading, ask("secrets", heading.tenant), choices.name);
+  const project = readProject({ ...request, secretVariables }, computer);
+  const input = {
+    project,
+    computer,
+    path: main,
+    around: environmentAt(dirname(main), computer),
+    choices: withKnownStage(choices, project),
+  };
+  const draft = convertDraft(input);
+  const { name, tenant, renames } = draft.blueprint;
+  const cluster = ask("cluster", { name, tenant, ...(renames && { renames }) });
+  const target = reviseDraft({ input, draft, cluster, addsLabelRoutes: false });
+  const imported = convertForCluster(target, readImages(target.draft.blueprint, project, file, ask));
+  const override = findOverrideFile(main, computer);
+  // A source's status has room for few lines.
+  const notes = [
+    ...imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
+    ...(override === undefined ? [] : [`${relative(top, override)} is not read, as with compose -f`]),
+    `${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`,
+  ];
+  return { file, blueprint: imported.blueprint, secrets: readSecretValues(imported, commit), notes };
+}
+
+function openCommit(top: string, ask: Ask): Commit {
+  // A project is converted several times.
+  const contents = new Map<string, Buffer>();
+  const system: FileSystem = {
+    stat(path) {
+      const found = ask("stat", relative(top, path));
+      if ("cause" in found) throw new Error(found.cause);
+      return found;
+    },
+    list: (folder) => ask("list", relative(top, folder)),
+    read(path) {
+      const content = contents.get(path) ?? Buffer.from(ask("read", relative(top, path)));
+      contents.set(path, content);
+      return content;
+    },
+    explain: errorText,
+  };
+  const explainUnreachable = (path: string): string | undefined => {
+    const found = ask("stat", relative(top, path));
+    return "cause" in found && found.isMissing !== true ? found.cause : undefined;
+  };
+  return { top, system, ask, computer: { env: {}, home: "/~", commit: { explainUnreachable }, ...readerOf(system) } };
+}
+
+function environmentAt(folder: string, computer: Computer): FileEnvironment {
+  const locate = (written: string): string => absolutePath(written, { folder, home: computer.home });
+  return {
+    ...noEnvironment,
+    isFile: (written) => computer.inspect(locate(written))?.isFolder === false,
+    isFolder: (written) => computer.inspect(locate(written))?.isFolder === true,
+    readText: (written) => computer.readText(locate(written)),
+  };
+}
+
+/** An image that cannot be read refuses the commit. Without its settings the service would get another spec, and restart. */
+function readImages({ services, jobs = [] }: Blueprint, project: Project, file: string, ask: Ask): ServiceImages {
+  const images = new Map<string, ServiceImage>();
+  for (const [key, service] of project.services) {
+    const name = serviceName(project, key);
+    const source = [...services, ...jobs]
+      .find((part) => part.name === name)
+      ?.workload.sources.find((each) => each.key === "image");
+    if (source === undefined) continue;
+    const answer = ask("image", source, file);
+    if ("message" in answer) throw new ComposeFault((child(service, "image") ?? service).place, answer.message, answer.hint);
+    images.set(name, answer.settings === undefined ? { fault: "it is a stored artifact" } : { settings: answer.settings });
+  }
+  return images;
+}
+
+function readSecretValues({ secrets, passwords, variables, originOf }: Imported, { system }: Commit): CommitProject["secrets"] {
+  const values = new Map<string, Uint8Array>();
+  for (const { name, file, variable = "" } of secrets) {
+    const text = passwords.get(name) ?? variables[variable] ?? "";
+    // The size comes first, so that the leader reads no large file.
+    const bytes = file === undefined ? Buffer.byteLength(text) : system.stat(file).bytes;
+    if (bytes > secretBytesMax) throw new ComposeFault(originOf(1), `the secret ${name} is larger than 64 KiB`, "shorten it");
+    if (bytes > 0) values.set(name, file === undefined ? Buffer.from(text) : system.read(file));
+  }
+  return values;
+}
