@@ -39,7 +39,7 @@ export async function rebuildCluster(scene: Scene): Promise<void> {
   for (const node of lost) nodes.forget(node);
   await nodes.noteNewMembers();
   await aether("backup create");
-  await aether("backup push --force");
+  await aether("backup push");
   await removeGitSources(scene);
 }
 
