@@ -4,6 +4,7 @@ import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { serviceOf } from "../release/release.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -23,7 +24,8 @@ import {
   unreadyDeadline,
 } from "./candidate-health.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
-import type { Service } from "./state.ts";
+import { services, type Service } from "./state.ts";
+import { findStopInTheWay } from "./stops.ts";
 import { hasOnly } from "./workload-plan.ts";
 
 /** Longer than a dead entrance takes to count as lost. */
@@ -131,8 +133,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const { stage, since, rollout } = deployment.row;
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
     // Services that are released together keep their way back until all have come this far.
-    // A stopped service does not wait, because the others may be waiting for its start.
-    const waits = service.row.isStopped !== true && hasSiblingBehind(world, deployment);
+    const waits = hasSiblingBehind(world, deployment) && !holdsUpStart(world, service, deployment);
     return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
@@ -173,6 +174,16 @@ function confirmation({ world, service, deployment, isRouted }: Situation): Next
 
 const hasSiblingBehind = (world: World, deployment: Deployment): boolean =>
   siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
+
+/** A stopped service starts only after its deployment. So that must end if the start is ordered, or if a sibling waits for a start. */
+function holdsUpStart(world: World, service: Service, deployment: Deployment): boolean {
+  if (service.row.isStopped !== true) return false;
+  if (service.row.order?.kind === "start") return true;
+  return siblingsOf(world, deployment).some((sibling) => {
+    const owner = world.get(services, serviceOf(sibling.id));
+    return sibling.row.state === "queued" && owner !== undefined && findStopInTheWay(world, owner, sibling) !== undefined;
+  });
+}
 
 /** The deployments that were requested together with this one. The time is compared because a removed service's ids are used again. */
 const siblingsOf = (world: World, { row }: Deployment): readonly Deployment[] =>

@@ -110,6 +110,39 @@ describe("a release with a migration, deployed while the application is stopped"
   });
 });
 
+describe("a stopped service that is released together with one that runs", () => {
+  const blueprint = (release: number): string => serviceText(release) + serviceText(release, "", "0", "worker") + migrate(release);
+
+  async function stopAndDeploy(): Promise<Site> {
+    const site = new Site();
+    await site.deploy(blueprint(1));
+    await finish(site, "succeeded");
+    await site.pass(15_000);
+    await site.order("StopService", "worker");
+    await site.deploy(blueprint(2));
+    await site.pass(900_000);
+    return site;
+  }
+
+  it.each([
+    ["succeeded", "web-r2 ×4, worker-r2 ×4"],
+    ["failed", "web-r1 ×4, worker-r1 ×4"],
+  ] as const)("has the same release as the other after the migration has %s", async (phase, running) => {
+    const site = await stopAndDeploy();
+    await finish(site, phase);
+    await site.pass(15_000);
+    expect(site.deployment("worker.2").state).toBe(phase === "failed" ? "rolled-back" : "completed");
+    await site.order("StartService", "worker");
+    expect(site.running()).toBe(running);
+  });
+
+  it("starts without waiting for the other", async () => {
+    const site = await stopAndDeploy();
+    await site.order("StartService", "worker");
+    expect(site.running()).toContain("worker-r2 ×4");
+  });
+});
+
 describe("a job before a release", () => {
   it("runs after its database and before its service on the first deployment, once, whoever leads", async () => {
     const site = new Site();
