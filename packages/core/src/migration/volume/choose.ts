@@ -34,6 +34,7 @@ import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import { roomFor, storageKey } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import { decideMigrate } from "../vm/choose.ts";
 import { operatorsOnly, tenantChoiceRefusal } from "../vm/tenants.ts";
 import { beginStep, endTarget, type Pass } from "../../maintenance/operation/move-target.ts";
@@ -128,7 +129,9 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
   // The needs for drivers come from the plan, because the workload's file may still name drivers that its volumes have left.
   const group = groupOfVolume(world, spec.request.volume);
   const allNeeds = movingSpec === undefined ? [] : [...needsIn(world, movingSpec, plan.workload), ...needsOfGroup(world, group)];
-  const instanceNeeds = allNeeds.filter((need) => !need.startsWith("driver:"));
+  // A removed workload's secrets may be gone for good, and its data must still be able to leave a node.
+  const needsSecrets = group.members.length > 0 || world.get(workloads, plan.workload)?.row.wanted !== "removed";
+  const instanceNeeds = allNeeds.filter((need) => !need.startsWith("driver:") && (needsSecrets || !need.startsWith("secret:")));
   // A bidder needs each volume's new storage, and must have no data of the volume there: a migration overwrites nothing.
   const storageNeeds = plan.volumes.flatMap((move) => [
     `driver:${storageKey(move.to)}`,

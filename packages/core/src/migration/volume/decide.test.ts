@@ -431,6 +431,17 @@ it.each([
   expect(bench.move?.target.node).toBe(target);
 });
 
+it.each([
+  ["StopWorkload", undefined],
+  ["RemoveWorkload", "a2"],
+])("only the volume of a removed workload moves to a node that lacks the workload's secret: %s", (type, target) => {
+  const bench = new Bench();
+  expect(bench.redeclare({ environment: { KEY: "${secrets:key}" } })).toBe("");
+  expect(bench.rejectionOf({ type, id: "db" })).toBe("");
+  expect(bench.request({ to: "a2", cold: true }, { "secret:key": "there is no such secret" })).toBe("");
+  expect(bench.move?.target.node).toBe(target);
+});
+
 it("a migration that waits for its auction outlasts a long backup", () => {
   const bench = new Bench();
   bench.try({ type: "MigrateVolume", id, volume, to: "a2", cold: true });
