@@ -1,4 +1,6 @@
 import { expect, it } from "vitest";
+import { MigrationBench } from "../../migration/vm/testing/migration-bench.ts";
+import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { specOf } from "../spec/testing/specs.ts";
 import { DeclareWorkload, StopWorkload } from "./commands.ts";
@@ -30,7 +32,13 @@ it("a restore stops a scheduled job between its runs too, but replaces no instan
   expect(effects({ state: "running", spec: { ...spec, template: specOf().template } })).toEqual([]);
 });
 
-it("a restore misses the data of the volumes that it brings back, if they had any", () => {
+it("a restore misses the data of the volumes that it brings back, if they had any and the cluster has none", () => {
   const things = [true, false].map((used, slot) => ({ noun: "volume", id: `db.${slot}.data`, wanted: { used } }));
-  expect(missingVolumes(things)).toEqual(["db.0.data"]);
+  const bench = new MigrationBench({ volumes: [] });
+  expect(missingVolumes(bench.world, things)).toEqual(["db.0.data"]);
+  bench.apply([
+    VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null }),
+    VolumeUsed.of("db.0.data", {}),
+  ]);
+  expect(missingVolumes(bench.world, things)).toEqual([]);
 });

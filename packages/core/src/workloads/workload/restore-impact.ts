@@ -46,8 +46,11 @@ function effectOn(row: WorkloadRow, then: Desired | undefined) {
   return isSameJson(now.constraints, then.spec.constraints) ? null : ("moved" as const);
 }
 
-/** The used volumes that the backup has and the cluster lacks. A restore's plan lists a volume only if the cluster no longer has it. */
-export const missingVolumes = (things: readonly Planned[]): readonly string[] =>
+/** The used volumes that the backup has and the cluster lacks. A plan also lists a volume that only goes back to an earlier name. */
+export const missingVolumes = (world: World, things: readonly Planned[]): readonly string[] =>
+  listUsedVolumes(things).filter((id) => world.get(volumes, id)?.row.used !== true);
+
+const listUsedVolumes = (things: readonly Planned[]): readonly string[] =>
   things.flatMap(({ noun, id, wanted }) =>
     noun === volumes.name && (wanted as { used: boolean } | undefined)?.used === true ? [id] : [],
   );
@@ -58,7 +61,7 @@ export function neededArtifacts(backup: readonly Planned[], planned: readonly Pl
   for (const { noun, id, wanted } of backup)
     if (noun === artifacts.name && isDesiredArtifact(wanted)) files.set(id, wanted.tags[0].file);
   // A machine whose volumes had data gets them from their own backups, and the cluster may have released their images.
-  const usedVolumes = new Set(missingVolumes(backup));
+  const usedVolumes = new Set(listUsedVolumes(backup));
   for (const { noun, id, wanted } of planned) {
     if (noun !== workloads.name || wanted === undefined) continue;
     const { spec } = wanted as Desired;

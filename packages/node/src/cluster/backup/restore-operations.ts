@@ -63,7 +63,7 @@ async function estimateImpact(d: BackupDeps, { plan, artifacts }: Planned) {
   const needed = neededArtifacts(artifacts, plan.things);
   const held = needed.size === 0 ? undefined : await d.heldArtifacts?.();
   const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
-  const volumes = missingVolumes(plan.things);
+  const volumes = missingVolumes(d.store.world, plan.things);
   const deployments = restoreDeployments(d.store.world, plan.things);
   const goesOn = findOngoingWork(d.store.world);
   const revertedSecrets = findRevertedSecrets(secretGrants, d.store.world, plan.things);
