@@ -2,7 +2,7 @@
  * Identifies processes by pid and start time. The system reuses pids, so a signal sent by pid alone could hit an unrelated process. Reads
  * Linux's /proc.
  */
-import { readFileSync, readdirSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, realpathSync } from "node:fs";
 import { errnoOf } from "./durable-file.ts";
 
 export interface ProcessId {
@@ -88,8 +88,23 @@ export function findProcess(args: readonly [string, string], environment: string
   return null;
 }
 
+/** Also in another mount namespace. Linux lets such a folder be renamed or removed, and the process then loses what it has mounted there. */
+export function isMountPointOfAnyProcess(folder: string): boolean {
+  if (!existsSync(folder)) return false;
+  const escaped = realpathSync(folder).replaceAll(
+    /[ \t\n\\]/g,
+    (char) => `\\${char.codePointAt(0)?.toString(8).padStart(3, "0")}`,
+  );
+  const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
+  return pids.some((pid) =>
+    readProc(Number(pid), "mountinfo")
+      .split("\n")
+      .some((line) => line.split(" ")[4] === escaped),
+  );
+}
+
 /** Empty for a process that has ended or belongs to someone else: neither can be ours. */
-function readProc(pid: number, file: "cmdline" | "environ"): string {
+function readProc(pid: number, file: "cmdline" | "environ" | "mountinfo"): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "utf8");
   } catch {

@@ -1,6 +1,6 @@
 /** One local instance: its process and its folder. The caller holds the instance's lock. */
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdir, open, rename, rm, stat } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { isAbsolute, join, relative } from "node:path";
 import { millis } from "effect/Duration";
 import type { Instance, InstanceState, PowerAction } from "../contract/provider.ts";
@@ -14,6 +14,7 @@ import {
   awaitEnd,
   findProcess,
   isAlive,
+  isMountPointOfAnyProcess,
   signalProcess,
   readStartTime,
   type ProcessId,
@@ -129,8 +130,18 @@ export async function removeInstance(options: InstanceOptions, record: InstanceR
   const inside = relative(options.nodesDir, folder);
   if (inside === "" || inside.startsWith("..") || isAbsolute(inside)) throw new Error(`${folder} is outside ${options.nodesDir}`);
   await options.beforeDelete?.(join(folder, "data"));
-  await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+  // A volume that has moved to another node keeps its path here, as a mount of its process (docs/internals/workloads/runtimes.md#stable-paths).
+  if (isMountPointOfAnyProcess(join(folder, "data", "volumes"))) {
+    await removeAllBut(folder, "data");
+    await removeAllBut(join(folder, "data"), "volumes");
+  } else await removeTree(folder);
   await removeRecord(options.registryDir, record.name);
+}
+
+const removeTree = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 3 });
+
+async function removeAllBut(folder: string, kept: string): Promise<void> {
+  for (const name of await readdir(folder)) if (name !== kept) await removeTree(join(folder, name));
 }
 
 async function end(options: InstanceOptions, record: InstanceRecord, target: ProcessId): Promise<void> {

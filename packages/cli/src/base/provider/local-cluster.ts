@@ -17,6 +17,7 @@ import { refuseHalfRecovered } from "../home/recover-journal.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { isLock, takeLock } from "@aether/system/internal/lock";
+import { isMountPointOfAnyProcess } from "@aether/system/internal/process-table";
 import { findDaemon } from "../bundle/find-daemon.ts";
 
 const graceMs = 15_000;
@@ -54,7 +55,11 @@ async function retireVolumes(dataDir: string, retired: string): Promise<void> {
   const volumes = join(dataDir, "volumes");
   if (!existsSync(volumes) || (await readdir(volumes)).length === 0) return;
   await mkdir(retired, { recursive: true, mode: 0o700 });
-  await rename(volumes, join(retired, `${basename(dirname(dataDir))}-${Date.now()}`));
+  const target = join(retired, `${basename(dirname(dataDir))}-${Date.now()}`);
+  if (!isMountPointOfAnyProcess(volumes)) return rename(volumes, target);
+  // A process of another node sees a volume that has moved at its former path, so the folder itself must stay.
+  await mkdir(target, { mode: 0o700 });
+  for (const name of await readdir(volumes)) await rename(join(volumes, name), join(target, name));
 }
 
 export const attachHint =
