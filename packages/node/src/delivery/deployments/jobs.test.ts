@@ -111,7 +111,8 @@ describe("a release with a migration, deployed while the application is stopped"
 });
 
 describe("a stopped service that is released together with one that runs", () => {
-  const blueprint = (release: number): string => serviceText(release) + serviceText(release, "", "0", "worker") + migrate(release);
+  const blueprint = (release: number): string =>
+    serviceText(release) + serviceText(release, "", "0", "worker") + migrate(release);
 
   async function stopAndDeploy(): Promise<Site> {
     const site = new Site();
