@@ -1,5 +1,5 @@
 /** On a local cluster: the command, the note of `health`, the dashboard's picture, and then the loss itself. */
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Rehearsal } from "@aether/core/internal/monitoring/rehearsal/routes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
@@ -9,10 +9,7 @@ import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser
 import { Operator } from "../../testing/operator.ts";
 import { Tab } from "../dashboard-page/testing/tab.ts";
 
-const operator = new Operator(
-  "rehearsed",
-  '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[members]\nagents = true\nentrances = false\n',
-);
+const operator = new Operator("rehearsed", "");
 const slow = { timeout: 180_000 };
 const keysOf = {
   web: "replicas = 3",
@@ -26,6 +23,8 @@ async function nodesOf(workload: string): Promise<readonly string[]> {
 }
 
 beforeAll(async () => {
+  rmSync(operator.file);
+  await operator.succeed("cluster", "init", operator.file, "--name", operator.cluster);
   await operator.bootstrap();
   for (const [name, keys] of Object.entries(keysOf)) {
     const file = join(operator.folder, `${name}.toml`);

@@ -23,17 +23,22 @@ vi.setConfig({ testTimeout: 120_000 });
 const patiently = { timeout: 60_000 };
 
 /** The node a is the primary, and b its replica. */
-async function setUp(hasCgroups = true) {
-  const task = taskOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] });
+async function setUp(hasCgroups = true, names = ["data"]) {
+  const task = taskOf({ volumes: names.map((name) => ({ name, path: name, sizeBytes: 1, driver: "folder" })) });
+  const storages = Object.fromEntries(names.map((name) => [`web.0.${name}`, { driver: "folder" } as const]));
   const dir = dataDirOf(task);
   const launcher = new Launcher(dataDirOf(task));
   const locate = () => ({ ...launcher.locate(task), ...(!hasCgroups && { cgroups: [] }) });
-  const { order, copy, wire, close } = await startPair({ driver: "folder" }, (node) => ({
-    dataDir: join(dir, node),
-    launcher: { locate },
-    driver: async () => folderDriver(join(dir, node)),
-    tasks: () => (node === "a" && locate().pid !== undefined ? [task] : []),
-  }));
+  const { order, copy, wire, close } = await startPair(
+    { driver: "folder" },
+    (node) => ({
+      dataDir: join(dir, node),
+      launcher: { locate },
+      driver: async () => folderDriver(join(dir, node)),
+      tasks: () => (node === "a" && locate().pid !== undefined ? [task] : []),
+    }),
+    storages,
+  );
   const placeOn = (node: string): string => join(dir, node, "volumes", id);
   onTestFinished(async () => {
     vi.useRealTimers();
@@ -156,6 +161,17 @@ it("a file that has become large keeps its chunks, and the replica mends its seg
   sh("a", "rm big");
   await copy();
   expect(inReplica("ls segments")).toBe("");
+});
+
+it("two folders of a busy writer are copied at one moment", async () => {
+  const { order, copy, sh, run } = await setUp(true, ["data", "log"]);
+  sh("a", "mkdir ../web.0.log; : >lines; head -c 4M /dev/urandom >big");
+  await run("while :; do echo >>../web.0.log/lines; echo >>lines; done");
+  await expect.poll(() => Number(sh("a", "wc -l <lines")), patiently).toBeGreaterThan(0);
+  const set = { id: "both", size: 2, isOfFolders: true };
+  await Promise.all([copy({ set }), copy({ set, volume: "web.0.log" })]);
+  await order({ promoting: true });
+  expect([0, 1]).toContain(Number(sh("b", "wc -l <../web.0.log/lines")) - Number(sh("b", "wc -l <lines")));
 });
 
 it("a replica refuses an older order and an older epoch", async () => {
