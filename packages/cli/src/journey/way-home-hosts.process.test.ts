@@ -12,7 +12,15 @@ import { expectExit } from "../testing/expect-exit.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";
 import type { Operator } from "../testing/operator.ts";
 import { deployNotes, repositoryPassword } from "./testing/lost-cluster.ts";
-import { findFirstRemedy, followFirstRemedies, followHint, itLeadsHome, patiently, type Site } from "./testing/way-home.ts";
+import {
+  findFirstRemedy,
+  followFirstRemedies,
+  followHint,
+  itLeadsHome,
+  itRepairsBackups,
+  patiently,
+  type Site,
+} from "./testing/way-home.ts";
 import type { ClusterView } from "../base/members/members.ts";
 
 const hosts = ["alpha", "beta", "gamma", "delta"];
@@ -59,6 +67,7 @@ describe.skipIf(labObstacle() !== null)("on own hosts, first remedies lead to a 
     destroy: async (node) => lab.powerOff(await hostOf(node)),
     shell: async (node, line) => lab.on(await hostOf(node), line),
   });
+  itRepairsBackups(siteOf);
   itLeadsHome(siteOf);
 });
 

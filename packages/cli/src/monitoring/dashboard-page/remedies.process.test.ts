@@ -108,6 +108,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     ["volume choose notes/web.0.data a9", "Choose this copy", "notes/web.0.data", "/v1/volumes/web.0.data/choose"],
     ["volume resync notes/web.0.data a9", "Overwrite the copy", "a9", "/v1/volumes/web.0.data/copies/a9/resync"],
     ["node retry n1", "Try again", undefined, "/v1/nodes/n1/retry"],
+    ["cluster repair-time", "Set the time back", undefined, "/v1/cluster/repair-time"],
   ])("takes `%s` to the cluster's rules, with the command's consent", async (command, label, word, path) => {
     // This cluster has no DRBD, no cloud and the right time. So the page is given the remedy, and the rules find nothing to do.
     onTestFinished(() => tab.page.unrouteAll({ behavior: "ignoreErrors" }));
