@@ -139,7 +139,9 @@ export async function replaceNode(scene: Scene): Promise<void> {
     return shutDown(scene, name);
   }
   for (const node of nodes.entrances.keys()) await removeKeptCopies(scene, node);
-  await aether(`node replace ${name} --yes`);
+  // The volumes move all the same. The consent is for the data that a restore has replaced, which stays on the old disk.
+  const stored = (await nodes.listVolumes()).filter((volume) => [volume, ...volume.leftovers].some(({ node }) => node === name));
+  await aether(`node replace ${name} --yes${stored.map(({ id }) => ` --confirm-volume ${id}`).join("")}`);
   nodes.forget(name);
   await nodes.noteNewMembers();
 }
