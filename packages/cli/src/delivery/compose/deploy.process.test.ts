@@ -184,6 +184,7 @@ it.skipIf(!hasRegistry())(
     expect.soft(await aether(0, "apply", file, "--yes", "--detach")).toContain("the secret blog/DB_PASS is set");
     await aether(0, "diff", file);
     writeFileSync(join(folder, ".env"), "DB_PASS=second");
+    expect.soft(await aether(2, "apply", file, "--revision", "0".repeat(16))).toContain("does not cover");
     expect.soft(await aether(6, "diff", file)).toContain("would get a new value");
     await aether(0, "deploy", file, "--detach");
     await aether(0, "git", "add", folder, "--name", "blog", "--path", "compose.yaml", "--detach");
@@ -202,6 +203,15 @@ it.skipIf(!hasRegistry())(
     expect(await listMoved()).toMatchObject({ images: [{ fullName: "blog/posts", tag: "latest", movedTo }] });
   },
 );
+
+it("a service that runs once completes its release, and the service that waits for it starts", { timeout: 200_000 }, async () => {
+  const service = (name: string, keys: string) => `[[services]]\nname = "${name}"\ncpu = 0.05\nmemory = "32MiB"\n${keys}\n`;
+  const init = service("init", 'command = ["true"]\nrestart.when = "on-failure"\nports = [{ name = "api" }]\nhealth = false');
+  const worker = service("worker", 'command = ["sleep", "600"]\nuses = ["init"]');
+  const folder = projectWith({ "blueprint.toml": `name = "once"\n${init}${worker}` });
+  await aether(0, "cluster", "scale", "--agents", "1", "--yes");
+  expect(await aether(0, "deploy", join(folder, "blueprint.toml"), "--wait")).toContain("worker.1 is complete");
+});
 
 it("Ctrl-C while an image is saved leaves no archive behind", { timeout: 200_000 }, async () => {
   const folder = projectWith({ "compose.yaml": "services: { slow: { build: . } }", Dockerfile: "" });
