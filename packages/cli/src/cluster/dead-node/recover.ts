@@ -28,6 +28,7 @@ import { readCatalogs, withBackups } from "../../storage/volume/backup-api.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
+import { awaitNewHost } from "./new-host.ts";
 
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
@@ -53,6 +54,7 @@ export const run = withBackups(async (session) => {
     for (const { what } of notBack) shell.err(`warning: ${printable(what)}\n`);
     await refuseReturnedNode(api, node);
     await (await import("../replace/replace.ts")).run(stepCall, stepShell);
+    await awaitNewHost(session, node);
     // The new host has room for a restore that no other node could take.
     notBack = await bringBack(
       session,
