@@ -60,6 +60,14 @@ export const rentedSuites: readonly Suite[] = [
     covers: ["packages/cli/src/cluster/bootstrap", "packages/cli/src/cluster/backup", "packages/core/src/cluster/backup-format"],
   },
   {
+    name: "rented-losses",
+    about: "rented servers go through the production checklist, and lose the laptop, a server and everything",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-losses.process.test.ts"],
+    covers: ["attach", "dead-node", "rebuild", "recovery-file"].map((name) => `packages/cli/src/cluster/${name}`),
+  },
+  {
     name: "way-home",
     about: "only the printed first remedies are followed from bad states, on own hosts and in a cloud",
     cost: "alone",

@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import type { Operator } from "../../testing/operator.ts";
 import { repositoryPassword } from "./lost-cluster.ts";
 
-interface OffSite {
+export interface OffSite {
   /** The lines of `[backup]`, and the repository of `[volume_backup]`. */
   readonly backup: string;
   readonly repository: string;

@@ -11,6 +11,8 @@ export interface GitServerOptions {
   readonly user?: string;
   readonly token?: string;
   readonly tls?: boolean;
+  /** The IPv4 address to listen at, in place of loopback. */
+  readonly host?: string;
   /** Answers in git's place, or (false) leaves it to git. */
   readonly before?: (request: IncomingMessage, response: ServerResponse) => boolean;
 }
@@ -29,7 +31,7 @@ const backend = join(execFileSync("git", ["--exec-path"], { encoding: "utf8" }).
 
 /** Serves the repositories in a folder. */
 export async function serveGit(root: string, options: GitServerOptions = {}): Promise<GitServer> {
-  const { user = "", token = "", tls = false, before = () => false } = options;
+  const { user = "", token = "", tls = false, host = "127.0.0.1", before = () => false } = options;
   const asked: string[] = [];
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     asked.push(`${request.method} ${request.url?.split("?")[0]}`);
@@ -40,12 +42,12 @@ export async function serveGit(root: string, options: GitServerOptions = {}): Pr
       response.writeHead(401, { "www-authenticate": 'Basic realm="git"' }).end(`wrong: ${request.headers.authorization}`);
     } else answer(root, user, request, response);
   };
-  const identity = tls ? await selfSigned() : { key: "", cert: "" };
+  const identity = tls ? await selfSigned(host) : { key: "", cert: "" };
   const server: Server = tls ? createTlsServer(identity, handle) : createServer(handle);
-  await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
+  await new Promise<void>((resolve) => void server.listen(0, host, resolve));
   const { port } = server.address() as AddressInfo;
   return {
-    url: `${tls ? "https" : "http"}://127.0.0.1:${port}/`,
+    url: `${tls ? "https" : "http"}://${host}:${port}/`,
     ca: identity.cert,
     asked,
     close: async () => {
@@ -99,7 +101,7 @@ function answer(root: string, user: string, request: IncomingMessage, response: 
   child.stdout.on("end", () => response.end());
 }
 
-async function selfSigned(): Promise<{ readonly key: string; readonly cert: string }> {
+async function selfSigned(host: string): Promise<{ readonly key: string; readonly cert: string }> {
   await import("reflect-metadata");
   const { SubjectAlternativeNameExtension, X509CertificateGenerator } = await import("@peculiar/x509");
   const keys = await webcrypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign", "verify"]);
@@ -111,7 +113,7 @@ async function selfSigned(): Promise<{ readonly key: string; readonly cert: stri
     signingAlgorithm: { name: "ECDSA", hash: "SHA-256" },
     extensions: [
       new SubjectAlternativeNameExtension([
-        { type: "ip", value: "127.0.0.1" },
+        { type: "ip", value: host },
         { type: "dns", value: "git.example" },
       ]),
     ],
