@@ -36,6 +36,17 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "rented-postgres",
+    about: "the template postgres on three hosts, through partitions: no acknowledged row is lost, and the old primary returns",
+    cost: "alone",
+    process: ["packages/cli/src/delivery/templates/postgres-on-hosts.process.test.ts"],
+    covers: [
+      "packages/cli/templates/postgres",
+      "packages/cli/src/delivery/templates/testing",
+      "packages/node/src/agent/delivery/addresses",
+    ],
+  },
+  {
     name: "cloud-machines",
     about:
       "the cloud journey at the three other fakes, the operator's guide, npm run smoke and npm run fake-cloud, all on real machines",

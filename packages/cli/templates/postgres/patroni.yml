@@ -10,7 +10,6 @@ restapi:
 postgresql:
   listen: ${instance:host}:${ports:sql}
   connect_address: ${instance:address}:${ports:sql}
-  bin_dir: /usr/lib/postgresql/15/bin
   data_dir: ${volumes:data}/pg
   pgpass: ${instance:folder}/patroni.pgpass
   use_unix_socket: true
@@ -31,6 +30,8 @@ postgresql:
     archive_mode: "on"
     archive_command: pgbackrest archive-push %p
     archive_timeout: 60
+    # So long a silent standby holds up commits, and the restart of a primary that is cut off. The default is a minute.
+    wal_sender_timeout: 10s
     wal_retrieve_retry_interval: 100ms
     # Each standby makes its own slot. Patroni would make the slots a second after a promotion, and commits would wait.
     wal_receiver_create_temp_slot: "on"

@@ -4,10 +4,11 @@
  */
 import { spawnSync } from "node:child_process";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { findSplitBrainWrites } from "./testing/postgres-notes.ts";
 import { nodes, PostgresTrial, until } from "./testing/postgres-trial.ts";
 
 const needs =
-  "command -v patroni && command -v pgbackrest && etcd --version && test -d /usr/lib/postgresql/15 && nft list tables && unshare --mount true";
+  "command -v patroni && command -v pgbackrest && etcd --version && test -d /usr/lib/postgresql && nft list tables && unshare --mount true";
 const canRun = process.getuid?.() === 0 && spawnSync("sh", ["-c", needs]).status === 0;
 
 describe.skipIf(!canRun)("docs/start/run-postgresql.md", { timeout: 600_000 }, () => {
@@ -30,12 +31,7 @@ describe.skipIf(!canRun)("docs/start/run-postgresql.md", { timeout: 600_000 }, (
     const count = trial.notes().length;
     await until("writes go on", () => trial.notes()[count + 3]);
     expect((await trial.run("check")).join()).toMatch(/^[1-9]\d* acknowledged, 0 missing$/);
-    // No primary has taken a write that began after a later primary had acknowledged one.
-    const notes = trial.notes();
-    for (const timeline of new Set(notes.map((note) => note.timeline))) {
-      const firstAt = notes.find((note) => note.timeline === timeline)?.acknowledgedAt ?? 0;
-      expect(notes.filter((note) => note.timeline < timeline && note.beganAt > firstAt)).toEqual([]);
-    }
+    expect(findSplitBrainWrites(trial.notes())).toEqual([]);
   }
 
   it("lets nobody in without a password", async () => {

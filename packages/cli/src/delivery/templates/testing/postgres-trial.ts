@@ -16,13 +16,7 @@ import { Operator } from "../../../testing/operator.ts";
 import { Bindings, readPage } from "../../../testing/page.ts";
 import { PageShell } from "../../../testing/page-shell.ts";
 import { restartDaemon } from "../../../testing/restart-daemon.ts";
-
-/** A write that PostgreSQL has acknowledged. The timeline tells the primaries apart. */
-export interface Note {
-  readonly beganAt: number;
-  readonly acknowledgedAt: number;
-  readonly timeline: number;
-}
+import { readNotes, type Note } from "./postgres-notes.ts";
 
 export type Instance = ServiceShown["instances"][number];
 
@@ -69,11 +63,7 @@ export class PostgresTrial {
   }
 
   notes(): readonly Note[] {
-    const lines = textIn(join(this.#folder, "notes")).split("\n");
-    return lines.flatMap((line) => {
-      const [, beganAt = 0, acknowledgedAt = 0, timeline] = line.split(" ").map(Number);
-      return timeline === undefined ? [] : { beganAt, acknowledgedAt, timeline };
-    });
+    return readNotes(this.#folder);
   }
 
   /** Does something that ends the primary. Resolves when another takes writes. */
