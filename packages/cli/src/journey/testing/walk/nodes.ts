@@ -18,6 +18,12 @@ interface Node {
   readonly agent?: { readonly contact: string };
 }
 
+interface Entrance {
+  readonly node: string;
+  readonly state: string;
+  readonly url: string | null;
+}
+
 /** The pause before a check is made again. */
 export const pollMs = 150;
 
@@ -66,11 +72,10 @@ export class Nodes {
     const added = this.#members.filter(({ name, duty }) => duty === "on-duty" && !this.entrances.has(name));
     await Promise.all(added.map(({ name }) => this.awaitContact(name, true).then(() => this.#site.prepareEntrance(name))));
     await eventually(60_000, 500, async () => {
-      const { entrances } = await this.#site.terminal.readJson<{ entrances: { node: string; url: string | null }[] }>(
-        "ingress list",
-      );
+      const { entrances } = await this.#site.terminal.readJson<{ entrances: Entrance[] }>("ingress list");
       for (const { name } of added) {
-        const url = entrances.find(({ node }) => node === name)?.url;
+        // A replaced node is listed with the URL of its former host until its new entrance serves.
+        const url = entrances.find(({ node, state }) => node === name && state === "serving")?.url;
         if (!url) throw new Fault("a new member has no entrance", name);
         this.entrances.set(name, url);
       }
