@@ -4,7 +4,7 @@ import { toIncomingMessage, toServerResponse } from "@effect/platform-node/NodeH
 import { AetherApi } from "../core/api/api.ts";
 import type { problemOf } from "@aether/core/internal/api/problem";
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
-import type { Rejection } from "@aether/core/internal/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import * as Effect from "effect/Effect";
 import type { HttpServerRequest } from "effect/http/HttpServerRequest";
 import * as HttpServerResponse from "effect/http/HttpServerResponse";
@@ -18,11 +18,17 @@ import type { ClusterCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { answer, requestFaults, type Decoded } from "@aether/node/internal/cluster/server/api-server";
 import { backupHandlers } from "@aether/node/internal/cluster/server/backup-handlers";
 import { declaredHandlers } from "@aether/node/internal/cluster/server/declared-handlers";
-import { askedOf as askedOfCall, provide, type Handler, type WriteHeaders } from "@aether/node/internal/cluster/server/handler";
+import {
+  askedOf as askedOfCall,
+  handle,
+  provide,
+  type Handler,
+  type WriteHeaders,
+} from "@aether/node/internal/cluster/server/handler";
 import type { Call } from "@aether/node/internal/cluster/server/https-server";
 import type { LongAnswer } from "@aether/node/internal/cluster/server/lists";
 import { sendLongAnswer } from "@aether/node/internal/cluster/server/long-answer";
-import { operatorHandlers } from "@aether/node/internal/identity/operator/handlers";
+import { machineLoginHandler, operatorHandlers } from "@aether/node/internal/identity/operator/handlers";
 import { openRouter } from "@aether/node/internal/cluster/server/router";
 
 type OlderCall = Omit<Call, "route" | "door"> & { readonly door: Omit<Call["door"], "path"> & { readonly path: string } };
@@ -65,6 +71,11 @@ const runningLayer = (name: string, own: readonly Handler<BackupDeps>[], running
 const handlersOf = (d: Aetherd): Handler<unknown>[] => provide(daemonHandlers(), () => d);
 const appliedOf = ({ phase }: Aetherd) => (phase.p === "running" ? phase.services.operations.store.applied : undefined);
 
+/** The route needs the node's configuration, which callers of `operatorsGroup` do not pass. */
+const noMachineLogin: Handler<BackupDeps> = handle(machineLoginHandler.route, async () =>
+  reject("conflict", "this server certifies no logins to machines", "ask a member of the cluster"),
+);
+
 export const backupsGroup = (running: Running, callOf: CallOf) => runningLayer("backups", backupHandlers(), running, callOf);
 export const instancesGroup = (running: Running) => runningLayer("instances", [], running);
 export const memberGroup = (d: Aetherd, running: Running) => runningLayer("member", handlersOf(d), running);
@@ -72,7 +83,7 @@ export const upgradesGroup = (d: Aetherd, running: Running) => runningLayer("upg
 export const operatorsGroup = (authority: () => Promise<ClusterCa>, running: Running, callOf: CallOf) =>
   runningLayer(
     "operators",
-    provide(operatorHandlers, (o) => ({ ...o, authority })),
+    [...provide(operatorHandlers, (o: BackupDeps) => ({ ...o, authority })), noMachineLogin],
     running,
     callOf,
   );
