@@ -150,7 +150,9 @@ describe("dependencies", () => {
       ?.join(", ");
     for (const page of ["README.md", "CONTRIBUTING.md", "docs/handbook/install.md"])
       expect(text(page)).toContain(`Node ${versions} or later`);
-    expect(text("docs/handbook/install.md")).toContain(`any Node from ${nodeOf("packages/cli/package.json").replace(">=", "")} on`);
+    expect(text("docs/handbook/install.md")).toContain(
+      `any Node from ${nodeOf("packages/cli/package.json").replace(">=", "")} on`,
+    );
   });
 
   it("name no registry host", () => {

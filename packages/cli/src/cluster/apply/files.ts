@@ -58,7 +58,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   if (reviewed !== undefined && made.changedSecrets.length > 0)
     throw usage(
       `--revision does not cover the new value of ${made.changedSecrets.join(", ")}`,
-      "nothing was changed; set it first with aether secret set, or leave --revision out",
+      "nothing was changed; leave --revision out, or set it first: aether secret set NAME -",
     );
   if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);
   const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));

@@ -41,7 +41,9 @@ it("the tables of remedies name today's commands", () => {
   const sources = ["text/remedies.ts", "parts/remedies/dialogs.tsx"].map((file) =>
     readFileSync(join(import.meta.dirname, "../../../../node/page", file), "utf8"),
   );
-  const keys = Array.from(sources.join("").matchAll(/^ {2}"([a-z -]+)":/gm), ([, key]) => key);
+  // That table's keys are sentences.
+  const tables = sources.join("").replace(/^const terminalReasons = .*?^};$/ms, "");
+  const keys = Array.from(tables.matchAll(/^ {2}"([a-z -]+)":/gm), ([, key]) => key);
   expect(keys.length).toBeGreaterThan(40);
   expect(keys.filter((key) => !commands.some(({ path }) => path.join(" ") === key))).toEqual([]);
 });
