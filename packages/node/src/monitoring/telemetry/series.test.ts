@@ -25,7 +25,7 @@ function member(replies: readonly Reply[], other: unknown = null) {
   const dataDir = mkdtempSync(join(tmpdir(), "aether-series-"));
   const service = new TelemetryService({
     dataDir,
-    store: { world, entries: async () => ({ entries: [] }) as never },
+    store: { world },
     names: () => [],
     newest: () => Promise.resolve([]),
     ask: () => Promise.resolve(replies),
