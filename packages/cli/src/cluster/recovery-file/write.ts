@@ -3,25 +3,24 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
-import { replaceReferences } from "@aether/core/internal/config/references";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
-import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
+import { writeDurably } from "@aether/system/internal/durable-file";
 import { value as reveal } from "effect/Redacted";
-import { clientOf, type ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { clusterFolder } from "../../base/home/home.ts";
-import { findSecret, referenceSources } from "../../base/pki/cluster-secret.ts";
+import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { isSecretOf } from "../../base/pki/pki.ts";
 import { isRemote } from "../../base/repository/place.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { makeFirstBackups } from "../../storage/recovery/first-backups.ts";
 import { withBackups, type Session } from "../../storage/volume/backup-api.ts";
 import { sealRecovery, type Recovery } from "./format.ts";
 import { choosePassphrase } from "./passphrase.ts";
 import { choosePlace, fetchBackedUpCluster } from "./read.ts";
+import { findToken } from "./token.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { artifactsRoute } from "../../workloads/artifact/list.ts";
@@ -80,19 +79,8 @@ async function gatherRecovery({ api, context, shell }: Session): Promise<Recover
     remote,
     remoteUser,
     remoteCa,
-    remoteToken: await findToken(cluster, shell),
+    remoteToken: await findToken(cluster, remote, shell),
   };
-}
-
-async function findToken({ name, configuration }: ClusterAnswer, shell: Shell): Promise<string | null> {
-  const { backup } = configuration as { readonly backup: { readonly remote_token?: string } };
-  const sources = referenceSources(shell);
-  const candidates = [
-    shell.env["AETHER_BACKUP_TOKEN"],
-    replaceReferences(backup.remote_token ?? "", { ...sources, readSecret: sources.readToken ?? sources.readSecret }).text,
-    (await readIfThere(clusterFolder(shell.home, name).backupToken))?.trim(),
-  ];
-  return candidates.find((token) => token !== undefined && token !== "") ?? null;
 }
 
 /** The leader copies uploaded programs and images to the remote only after the first push. */
