@@ -137,7 +137,10 @@ export const set = withAlerts(async (api, call, shell) => {
   const target = await parseTarget(call, stored?.target);
   const spec = parseSpec(call, target, stored);
 
-  const secretPaths = referencesIn(Object.values(target).map(String), null).map(({ path }) => path);
+  // Only typed references count. Somebody else may have written a stored one, which could name any secret of this computer.
+  const typedFields = Object.entries(target).filter(([field]) => field !== "everyMs" && call.text(flagOf(field)) !== undefined);
+  const typedValues = typedFields.map(([, value]) => String(value));
+  const secretPaths = referencesIn(typedValues, null).map(({ path }) => path);
   await orNull(provideSecrets(api, shell, secretPaths));
   const { index } = await clientOf(api).receivers.set(name, once({ body: spec }));
   printResult(call, shell, { name, ...spec, index }, `receiver ${name} is set; to try it: aether alert receiver test ${name}`);
