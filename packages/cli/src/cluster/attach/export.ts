@@ -20,6 +20,8 @@ export const run: Run = async (call, shell) => {
   if (hostEntriesIn(cluster.configuration).some((entry) => (entry.power_command ?? entry.bundle) !== undefined))
     shell.err("note: read each power_command and bundle before you apply this file: they are used on your computer\n");
   const text = renderClusterFile({ ...cluster, configuration: await withUnlistedHosts(cluster, shell.home) });
+  if (text.includes("${"))
+    shell.err("note: read each ${…} and the addresses beside it before you apply this file: your computer fills in the values\n");
   printResult(call, shell, { name: cluster.name, index: cluster.index, text }, text.trimEnd());
   return exit.done;
 };

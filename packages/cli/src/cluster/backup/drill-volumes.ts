@@ -27,6 +27,7 @@ import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { listCoveredVolumes } from "../bootstrap/later-volumes.ts";
 import type { Steps } from "../provision/steps.ts";
 import type { Recovery } from "../recovery-file/format.ts";
+import { withoutLocalKeys } from "../recovery-file/local-keys.ts";
 import { buildSecuritySection, readBackedUpCluster, remoteOf } from "../recovery-file/read.ts";
 import { artifacts } from "@aether/core/internal/workloads/artifact/state";
 import { notCopiedText } from "../bootstrap/restore-artifacts.ts";
@@ -67,7 +68,7 @@ export async function drillVolumes(
     security: await buildSecuritySection(recovery),
     members: { agents: true, entrances: false },
     backup: { enabled: false },
-    ...(policy && { volume_backup: { ...policy, schedule: "none" } }),
+    ...(policy && { volume_backup: { ...withoutLocalKeys(policy, shell), schedule: "none" } }),
   };
   await keepRotatedSecret(shell.home, recovery.name, recovery.clusterSecret);
   const file = join(shell.home, "cluster.toml");

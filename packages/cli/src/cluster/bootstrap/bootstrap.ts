@@ -78,6 +78,8 @@ export interface Asked extends DrillOptions {
   readonly rollback: boolean;
   /** The names of the preflight checks whose failure does not stop the bootstrap. */
   readonly ignored?: readonly string[];
+  /** The file's `[volume_backup]` comes from a backup, and could name any secret of this computer. So the cluster is given none. */
+  readonly isPolicyFromBackup?: boolean;
 }
 
 /** All steps. Throws a Failure that says what exists by then and how to go on. Signals are left to the caller. */
@@ -175,7 +177,8 @@ async function build(b: Bootstrap, { from, withArtifacts, ...options }: Asked): 
     if (backup !== null) await steps.run("restore the backup", () => restoreAtLeader(b, identity, peers, { leader, backup }));
     if (backup !== null && options.isDrill !== true) b.shell.err(await askForUnreadable(peers.api));
     const ready = await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
-    if (options.isDrill !== true) await provideRepositorySecrets(peers.api, b.shell, b.plan.configuration);
+    if (options.isDrill !== true && options.isPolicyFromBackup !== true)
+      await provideRepositorySecrets(peers.api, b.shell, b.plan.configuration);
     return ready;
   } finally {
     peers.close();

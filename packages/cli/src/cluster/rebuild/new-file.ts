@@ -12,6 +12,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { parseHostEntry } from "../hosts/placement.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import type { Recovery } from "../recovery-file/format.ts";
+import { withoutLocalKeys } from "../recovery-file/local-keys.ts";
 import { buildSecuritySection } from "../recovery-file/read.ts";
 import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
 
@@ -26,7 +27,7 @@ export interface Sections {
 const parseSections = (text: string): Sections => parse(text) as unknown as Sections;
 
 export async function chooseSections(row: ClusterRow, call: Invocation, shell: Shell): Promise<Sections> {
-  const old = parseSections(renderClusterFile(row));
+  const old = withoutLocalKeys(parseSections(renderClusterFile(row)), shell);
   const hosts = [...new Set(call.texts("host"))];
   const file = call.text("cluster-file");
   if (file === undefined) return hosts.length === 0 ? old : moveToHosts(old, hosts);

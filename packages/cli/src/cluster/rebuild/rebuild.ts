@@ -5,6 +5,7 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -64,7 +65,8 @@ export const run: Run = async (call, shell) => {
   const steps = new Steps(shell, true);
   const asked = { file, from, waitMs: call.duration("timeout") ?? null, rollback: false, ignored: call.texts("ignore-check") };
   const isOnOldHosts = sections.hosts !== undefined && call.texts("host").length === 0 && call.text("cluster-file") === undefined;
-  await bootstrapCluster(asked, shell, steps).catch((error: unknown) => {
+  const isPolicyFromBackup = volumeBackupIn(old.row.configuration) !== undefined;
+  await bootstrapCluster({ ...asked, isPolicyFromBackup }, shell, steps).catch((error: unknown) => {
     throw isOnOldHosts && error instanceof Failure ? suggestNewHosts(error) : error;
   });
   for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
