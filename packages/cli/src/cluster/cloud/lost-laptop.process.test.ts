@@ -2,11 +2,13 @@
 import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import type { ClusterView } from "../../base/members/members.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { hetzner } from "../../testing/cloud-vendors.ts";
+import { makeTestBundle } from "../../testing/releases.ts";
 
-it("other computers replace a node, recover the cluster and destroy it", { timeout: 400_000 }, async () => {
+it("other computers replace and add nodes, and recover, upgrade and destroy the cluster", { timeout: 600_000 }, async () => {
   const stage = await CloudStage.open("prod", 3, hetzner);
   onTestFinished(() => stage.dispose());
   const { operator } = stage;
@@ -48,6 +50,23 @@ it("other computers replace a node, recover the cluster and destroy it", { timeo
   writeFileSync(operator.file, await aether("cluster export"));
   expect.soft(await aether("cluster apply cluster.toml --dry-run")).toContain("has all that");
   expect.soft(await aether("cloud orphans")).toContain("no orphans");
+
+  expect(await aether("cluster scale --agents 1")).toContain("added a1");
+  expect(stage.vendor.living()).toHaveLength(4);
+
+  for (const { id, labels } of stage.vendor.fake.servers.values())
+    if (labels["aether-node"] === "n4") stage.vendor.vanish(String(id));
+  const recovered = await stage.run("node", "recover", "n4", "--replace", "--yes");
+  expect.soft(recovered.code, recovered.stderr).toBe(exit.done);
+  expect.soft(recovered.stderr).toContain("n4 is on duty on a new machine");
+  expect.soft(recovered.stderr).not.toContain("aether node show");
+  expect(stage.vendor.living()).toHaveLength(4);
+
+  const { file } = await makeTestBundle(operator.folder, "99.0.0");
+  await aether(`cluster upgrade --to ${file} --yes`);
+  const { members } = await stage.json<ClusterView>("cluster", "status");
+  expect.soft(members.map(({ version }) => version)).toEqual(["99.0.0", "99.0.0", "99.0.0"]);
+
   await aether("cluster destroy --yes");
   expect(stage.vendor.living()).toEqual([]);
 });
