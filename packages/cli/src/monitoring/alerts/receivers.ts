@@ -137,7 +137,7 @@ export const set = withAlerts(async (api, call, shell) => {
   const target = await parseTarget(call, stored?.target);
   const spec = parseSpec(call, target, stored);
 
-  // Only typed references count. Somebody else may have written a stored one, which could name any secret of this computer.
+  // Only typed references count. Somebody else may have written a stored one, to name a secret of this computer.
   const typedFields = Object.entries(target).filter(([field]) => field !== "everyMs" && call.text(flagOf(field)) !== undefined);
   const typedValues = typedFields.map(([, value]) => String(value));
   const secretPaths = referencesIn(typedValues, null).map(({ path }) => path);
