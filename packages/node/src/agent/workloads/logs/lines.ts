@@ -1,5 +1,7 @@
 /** Reads a task's log as lines with their times and streams, from a cursor that stays valid as long as the node keeps those lines. */
+import { access } from "node:fs/promises";
 import { join } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { logName, type LogStream } from "../runtime/log-format.ts";
 import type { LogPosition } from "../streams/hop.ts";
 import { prepend, read, type LogFile } from "../streams/log-reader.ts";
@@ -43,6 +45,8 @@ export async function* readLines(folder: string, options: LineOptions = {}): Asy
   const files: LogFile[] = [];
   try {
     for (const name of [logName, `${logName}.1`]) await prepend(files, join(folder, name));
+    // A removal may have moved the folder before the older file was open. Newer lines would then take the cursor past that file.
+    if (files.length === 1 && !(await succeeds(access(folder)))) return;
     const first = files.findIndex(({ id }) => id === from?.file);
     let followsGap = from !== undefined && first < 0;
     for (const file of files.slice(Math.max(first, 0))) {
