@@ -20,6 +20,8 @@ export interface Visit {
 const pauseMs = 100;
 /** It only bounds the loop. The long form of the test can take half an hour beside other clusters. */
 const lifeMs = 7_200_000;
+/** An entrance closes an idle connection after 65 s, and a request sent at that moment is lost. So the visitor closes it first. */
+const idleMs = 30_000;
 
 export class Visitor {
   readonly visits: Visit[] = [];
@@ -27,7 +29,7 @@ export class Visitor {
   readonly acknowledged: string[] = [];
   /** Why a visit has failed. */
   readonly lost: string[] = [];
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #agent = new Agent({ keepAlive: true, timeout: idleMs });
   readonly #entrance: URL;
   readonly #loop: Promise<void>;
   #endsAt = performance.now() + lifeMs;
