@@ -65,6 +65,7 @@ const entries = [
   ["OperatorPromoted", { noun: "operator", times: [] }],
   ["OperatorDemoted", { noun: "operator", times: [] }],
   ["OperatorMarkedAsProgram", { noun: "operator", times: [] }],
+  ["OperatorRightsSet", { noun: "operator", times: [] }],
   ["UpgradeStarted", { noun: "upgrade", times: [] }],
   ["MemberUpgraded", { noun: "upgrade", times: [] }],
   ["UpgradeStopped", { noun: "upgrade", times: [] }],

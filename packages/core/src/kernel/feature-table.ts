@@ -211,6 +211,7 @@ export const featureTable = {
   forgeLogs: { level: 7, title: "logs in reports to a forge" },
 
   // Release 0.8.0
+  accessScopes: { level: 8, title: "grants for single applications or for proposals" },
   servedProgram: { level: 8, title: "cloud machines that have a login and fetch Aether from the members" },
   findings: { level: 8, title: "findings with their onset, effect and remedies" },
   trafficRules: { level: 8, title: "alert rules on the errors and latency of services" },

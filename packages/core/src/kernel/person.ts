@@ -13,15 +13,19 @@ export const personDays = 365;
 export const daysMax = 3650;
 export const dayMs = 86_400_000;
 
-/** NAME+ID or NAME+ID@TENANT. No other name has a `+`. */
-const loginPattern = /^(?=.{1,64}$)[a-z0-9][a-z0-9._-]*\+([0-9a-f]{10})(?:@[a-z][a-z0-9-]*)?$/;
+/** NAME+ID, then ~TAG if its grant has rights, then @TENANT if it has one. No other name has a `+`. */
+const loginPattern = /^(?=.{1,64}$)[a-z0-9][a-z0-9._-]*\+([0-9a-f]{10})(?:~[0-9a-f]{8})?(?:@[a-z][a-z0-9-]*)?$/;
 
 /** The id in the name of somebody who came by `aether login`; undefined for all others. */
 export const loginIdOf = (name: string): string | undefined => loginPattern.exec(name)?.[1];
 
+/** Releases before 0.8.0 refuse such a name as malformed, so they never take its holder for a person of the whole cluster. */
+export const hasRightsTag = (name: string): boolean => name.includes("~");
+
 /** The name in the certificate of a login. Only `id` tells accounts apart; the part before it is for readers. */
-export function loginName(account: string, id: string, tenant?: string): string {
-  const suffix = tenant === undefined ? `+${id}` : `+${id}@${tenant}`;
+export function loginName(account: string, id: string, tenant?: string, rightsTag?: string): string {
+  const tagged = rightsTag === undefined ? id : `${id}~${rightsTag}`;
+  const suffix = tenant === undefined ? `+${tagged}` : `+${tagged}@${tenant}`;
   return `${nearestName(account.replace(/@[^@]*$/, ""), 64 - suffix.length) || "user"}${suffix}`;
 }
 

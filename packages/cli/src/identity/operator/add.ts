@@ -14,11 +14,15 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { changeOperators } from "./record.ts";
+import { readRights } from "./rights-flags.ts";
+import { hasRights } from "@aether/core/internal/identity/scope/patterns";
 
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
 export const run: Run = async (call, shell) => {
   const name = checkedQualifiedName(qualified(call.arg("name"), call.text("tenant")));
-  const role = (call.text("role") ?? "operator") as "operator" | "viewer";
+  const rights = readRights(call);
+  const defaultRole = rights.proposes === true ? "viewer" : "operator";
+  const role = (call.text("role") ?? defaultRole) as "operator" | "viewer";
   const isProgram = call.switched("program");
   const days = call.integer("days");
   if (days !== undefined && (days < 1 || days > daysMax))
@@ -28,9 +32,11 @@ export const run: Run = async (call, shell) => {
   const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
   const { index, certificate } = await writeAccess(file, shell, async () => {
     if (isProgram) await requireFeature(api, "programIdentities", "--program");
+    // An older member might skip the fields that it does not know, and issue a certificate for the whole cluster.
+    if (hasRights(rights)) await requireFeature(api, "accessScopes", rights.scope === undefined ? "--propose" : "--app");
     const { publicKey, privateKey: key } = makeKeyPair();
     const ca = await readCaCertificate(context.ca);
-    const options = once({ body: { name, role, days, publicKey, ...(isProgram && { program: true }) } });
+    const options = once({ body: { name, role, days, publicKey, ...rights, ...(isProgram && { program: true }) } });
     const issued = await changeOperators(connection, shell.home, () => clientOf(api).operators.add(options));
     return { ...issued, key, ca, endpoints: context.endpoints };
   }).finally(() => connection.close());
@@ -41,7 +47,7 @@ export const run: Run = async (call, shell) => {
     printResult(
       call,
       shell,
-      { name, role, until, renews: days === undefined, file, index },
+      { name, role, ...rights, until, renews: days === undefined, file, index },
       `${words}; wrote ${file}\n${importHint(file)}`,
     );
   return exit.done;

@@ -1,5 +1,6 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { accessFile, allOutputs, reason, tableAndJson } from "../../base/terminal/flags.ts";
+import { rightsFlags } from "./rights-flags.ts";
 
 export const operatorCommands: readonly CommandSpec[] = [
   {
@@ -10,6 +11,7 @@ export const operatorCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether operator add oncall", about: "may do everything" },
       { line: "aether operator add auditor --role viewer --days 14", about: "may read, for two weeks" },
+      { line: "aether operator add ci --app shop --app 'shop-pr-*'", about: "only for these applications" },
       { line: "aether operator add deploy --tenant shop", about: "only for that tenant" },
       { line: "aether operator add k8s-site --program", about: "for a file that several people can read" },
     ],
@@ -23,6 +25,7 @@ export const operatorCommands: readonly CommandSpec[] = [
         completion: ["operator", "viewer"],
       },
       { name: "tenant", kind: "text", placeholder: "TENANT", about: "confine them to this tenant, as NAME@TENANT" },
+      ...rightsFlags,
       { name: "days", kind: "integer", placeholder: "N", about: "end the access after 1 to 3650 days" },
       { name: "program", kind: "switch", about: "it never counts as one of the two people who approve an operation" },
       accessFile,

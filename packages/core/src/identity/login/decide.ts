@@ -14,6 +14,7 @@ import { LoggedIn, LoginsEnded, LoginsForgotten, OidcProviderRemoved, OidcProvid
 import { isSameGrant } from "./group-roles.ts";
 import { providerOf, type Grant, type OidcProvider } from "./provider.ts";
 import { loginKeptMs, logins } from "./state.ts";
+import { rightsRefusal, rightsTag } from "../scope/rights.ts";
 
 /** Limited so that the events which end the logins of all accounts fit into one entry. */
 export const accountsMax = 5_000;
@@ -24,6 +25,8 @@ export const oidcRules = [
     if (refused !== null) return refused;
     const newer = provider.dashboard === true ? "a login on the dashboard" : provider.clientSecret && "a client secret";
     if (newer !== undefined && !supports(world, "loginOptions")) return refuseFeature("loginOptions", newer);
+    const [ungrantable] = provider.grants.flatMap((grant) => rightsRefusal(world, grant) ?? []);
+    if (ungrantable !== undefined) return ungrantable;
     const missing = provider.grants.find(
       ({ tenant }) => tenant !== undefined && world.get(tenants, tenant) === undefined,
     )?.tenant;
@@ -64,7 +67,9 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
   // Join and image tokens end with the right to make them: an account keeps its tokens only if one of its logins is still an operator's.
   const leaving = events.flatMap(({ id }) => {
     const sessions = world.get(logins, id)?.row.sessions ?? [];
-    return sessions.some((session) => session.role === "operator" && stays(session)) ? [] : sessions.map(({ name }) => name);
+    return sessions.some((session) => session.role === "operator" && session.scope === undefined && stays(session))
+      ? []
+      : sessions.map(({ name }) => name);
   });
   return {
     events: [...events, ...revokeTokensMadeBy(world, leaving, at).events],
@@ -95,7 +100,11 @@ export const loginRules = [
       return reject("too_many", `${accountsMax} accounts have logged in within a day`, "ask an operator for an access file");
     // Certificates state whole seconds.
     const until = Math.floor((at + provider.lifetimeMs) / 1_000) * 1_000;
-    const terms = { name: loginName(account, id, grant.tenant), issue: (row?.issue ?? forgottenIssuesMax(world)) + 1, until };
+    const terms = {
+      name: loginName(account, id, grant.tenant, rightsTag(grant)),
+      issue: (row?.issue ?? forgottenIssuesMax(world)) + 1,
+      until,
+    };
     return { events: [LoggedIn.of(id, { account, ...terms, ...grant, subject, from })], answer: { ...terms, role: grant.role } };
   }),
   EndLogins.decidedBy((world, { id, issue, reason = "" }, context) => {

@@ -4,6 +4,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { PersonRole, RevocationReason } from "../operator/events.ts";
 import { GrantTenant, Line, OidcProvider } from "./provider.ts";
+import { rightsFields } from "../scope/shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -23,6 +24,7 @@ export const LoggedIn = defineEvent({
     name: text(64),
     role: PersonRole,
     tenant: Schema.optionalKey(GrantTenant),
+    ...rightsFields,
     group: Line,
     until: Timestamp,
     issue: Index,

@@ -2,13 +2,17 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { RequestedGrant } from "./protocol.ts";
 import type { Grant } from "./provider.ts";
+import { formatRights, hasRights } from "../scope/patterns.ts";
 
 const groupsShownMax = 30;
 
-export const isSameGrant = (a: Grant, b: Grant): boolean => a.group === b.group && a.role === b.role && a.tenant === b.tenant;
+export const isSameGrant = (a: Grant, b: Grant): boolean => a.group === b.group && roleText(a) === roleText(b);
 
-/** "operator", or "operator@shop". */
-export const roleText = ({ role, tenant }: Omit<Grant, "group">): string => (tenant === undefined ? role : `${role}@${tenant}`);
+/** "operator", "operator@shop" or "operator,app=shop". */
+export function roleText(grant: Omit<Grant, "group">): string {
+  const role = grant.tenant === undefined ? grant.role : `${grant.role}@${grant.tenant}`;
+  return hasRights(grant) ? `${role},${formatRights(grant)}` : role;
+}
 
 /** The first grant that names one of the groups and fits the requested role and tenant. Groups are compared exactly. */
 export function chooseGrant(

@@ -5,6 +5,7 @@ import { between, listOf, matching, text } from "../../kernel/fields.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { PersonRole } from "../operator/events.ts";
 import { lifetimeMsMax, lifetimeMsMin } from "./protocol.ts";
+import { rightsFields } from "../scope/shapes.ts";
 
 /** HTTPS, or HTTP that does not leave the computer. */
 export function isSecureUrl(address: string): boolean {
@@ -22,7 +23,7 @@ const Issuer = Line.check(
 
 /** A longer name of a tenant would not fit into a certificate's name. */
 export const GrantTenant = matching(/^[a-z][a-z0-9-]{0,47}$/, "the name of a tenant, of at most 48 characters");
-export const Grant = Schema.Struct({ group: Line, role: PersonRole, tenant: Schema.optionalKey(GrantTenant) });
+export const Grant = Schema.Struct({ group: Line, role: PersonRole, tenant: Schema.optionalKey(GrantTenant), ...rightsFields });
 export type Grant = typeof Grant.Type;
 
 export const OidcProvider = Schema.Struct({

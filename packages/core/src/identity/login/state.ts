@@ -3,6 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import { sessionsMax, type LoginEvent } from "./events.ts";
 import type { Grant } from "./provider.ts";
+import { pickRights } from "../scope/patterns.ts";
 
 /** One certificate, with the grant that it came from. */
 export interface Session extends Grant {
@@ -36,7 +37,17 @@ export function evolveLogin(row: LoginRow | undefined, event: LoginEvent, { at }
   switch (event.type) {
     case "LoggedIn": {
       const { subject, account, name, role, tenant, group, issue, until, from } = event;
-      const session = { name, role, ...(tenant === undefined ? {} : { tenant }), group, issue, since: at, until, from };
+      const session = {
+        name,
+        role,
+        ...(tenant === undefined ? {} : { tenant }),
+        ...pickRights(event),
+        group,
+        issue,
+        since: at,
+        until,
+        from,
+      };
       const sessions = [...(row?.sessions ?? []).filter((one) => at < one.until), session].slice(-sessionsMax);
       return { subject, account, issue, until: Math.max(until, row?.until ?? 0), sessions };
     }

@@ -3,13 +3,14 @@ import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { PersonName } from "../../kernel/fields.ts";
 import { certificateFields, Days, PersonRole, RevocationReason } from "./events.ts";
+import { rightsFields } from "../scope/shapes.ts";
 
 /** Without `days` the certificate renews. Refused: `conflict` (the name has access), `too_many`. */
 export const AddOperator = defineCommand({
   type: "AddOperator",
   roles: ["operator"],
   id: PersonName,
-  fields: { role: PersonRole, days: Schema.optional(Days), program: Schema.optional(Schema.Boolean) },
+  fields: { role: PersonRole, days: Schema.optional(Days), program: Schema.optional(Schema.Boolean), ...rightsFields },
 });
 
 /** Refused: `conflict` (revoked, replaced, or issued for a fixed time), `too_many`. */

@@ -11,24 +11,25 @@ import {
   OperatorMarkedAsProgram,
   OperatorPromoted,
   OperatorRevoked,
+  OperatorRightsSet,
 } from "./events.ts";
 import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
 import { operators, operatorsMax } from "./state.ts";
 import { revokeTokensMadeBy } from "./tokens.ts";
 import { accessRefusal, allOperators, operatorOf, actorRefusal, isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
+import { hasRights, pickRights } from "../scope/patterns.ts";
+import { rightsRefusal } from "../scope/rights.ts";
 
 export { operatorsMax };
 
 /** Answers with the `issue` that the certificate is to carry. */
-export function decideAdd(
-  world: World,
-  { id, role, days, program }: typeof commands.AddOperator.Type,
-  context: DecideContext,
-): Decision {
+export function decideAdd(world: World, command: typeof commands.AddOperator.Type, context: DecideContext): Decision {
+  const { id, role, days, program } = command;
   const refused =
     actorRefusal(world, context) ??
     loginActorRefusal(context, "issue access files") ??
     tenantRefusal(world, id) ??
+    rightsRefusal(world, { ...command, tenant: tenantOf({ name: id }) }) ??
     limitRefusal(world, id);
   if (refused !== null) return refused;
   if (id === context.actor.name)
@@ -40,7 +41,9 @@ export function decideAdd(
   const issue = (row?.issue ?? 0) + 1;
   const until = context.at + (days ?? personDays) * dayMs;
   const added = OperatorAdded.of(id, { role, issue, until, renews: days === undefined });
-  return { events: program === true ? [added, OperatorMarkedAsProgram.of(id, {})] : [added], answer: { issue } };
+  const marked = program === true ? [OperatorMarkedAsProgram.of(id, {})] : [];
+  const rights = hasRights(command) ? [OperatorRightsSet.of(id, pickRights(command))] : [];
+  return { events: [added, ...marked, ...rights], answer: { issue } };
 }
 
 /** Records the end of a certificate that is being renewed, or of one from bootstrap, which has issue 0 and at first no row. */
@@ -95,9 +98,13 @@ function decideAdmin(world: World, { id, admin }: typeof commands.SetAdmin.Type,
     : reject("conflict", `${id} is no operator of the whole cluster with valid access`, "see: aether operator list");
 }
 
-/** An operator of the whole cluster, and not of one tenant, whose access is valid. */
+/** An operator of the whole cluster, and not of one tenant or some applications, whose access is valid. */
 const operatesCluster = ({ id, row }: Pick<ReturnType<typeof allOperators>[number], "id" | "row">, at: number): boolean =>
-  row.role === "operator" && row.revoked === null && at < row.until && tenantOf({ name: id }) === undefined;
+  row.role === "operator" &&
+  row.revoked === null &&
+  at < row.until &&
+  row.scope === undefined &&
+  tenantOf({ name: id }) === undefined;
 
 function isLastOperator(world: World, name: string, at: number): boolean {
   const left = allOperators(world).filter((one) => operatesCluster(one, at));

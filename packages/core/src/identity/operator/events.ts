@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, text, Timestamp } from "../../kernel/fields.ts";
 import { daysMax, personRoles } from "../../kernel/person.ts";
+import { rightsFields } from "../scope/shapes.ts";
 
 export const PersonRole = Schema.Literals(personRoles).annotate({ expected: personRoles.join(" or ") });
 export const Days = between(1, daysMax);
@@ -30,6 +31,9 @@ export const OperatorDemoted = defineEvent({ type: "OperatorDemoted", v: 1, leve
 /** The key is kept where people may read it, so the name stands for no person. It follows `OperatorAdded` in the same entry. */
 export const OperatorMarkedAsProgram = defineEvent({ type: "OperatorMarkedAsProgram", v: 1, level: 7, fields: {} });
 
+/** It follows `OperatorAdded` in the same entry, so the name never has more than these rights. */
+export const OperatorRightsSet = defineEvent({ type: "OperatorRightsSet", v: 1, level: 8, fields: rightsFields });
+
 export const operatorEvents = [
   OperatorAdded,
   CertificateRecorded,
@@ -37,5 +41,6 @@ export const operatorEvents = [
   OperatorPromoted,
   OperatorDemoted,
   OperatorMarkedAsProgram,
+  OperatorRightsSet,
 ];
 export type OperatorEvent = EventOf<(typeof operatorEvents)[number]>;

@@ -6,6 +6,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RevokeOperator, SetAdmin } from "./commands.ts";
 import { certificateFields, Days, PersonRole, RevocationReason } from "./events.ts";
 import { allOperators, isAdmin } from "../../cluster/cluster/access.ts";
+import { rightsFields } from "../scope/shapes.ts";
 
 export const OperatorAnswer = Schema.Struct({
   name: Schema.String,
@@ -17,6 +18,8 @@ export const OperatorAnswer = Schema.Struct({
   admin: Schema.optionalKey(Schema.Boolean),
   /** From 0.7.0 on. */
   program: Schema.optionalKey(Schema.Boolean),
+  /** From 0.8.0 on. */
+  ...rightsFields,
 }).annotate({ identifier: "Operator" });
 
 export const OperatorsAnswer = Schema.Struct({ index: Index, operators: Schema.Array(OperatorAnswer) }).annotate({
@@ -28,6 +31,7 @@ export const AddOperatorRequest = Schema.Struct({
   role: PersonRole,
   days: Schema.optionalKey(Days),
   program: Schema.optionalKey(Schema.Boolean),
+  ...rightsFields,
   publicKey: text(1024),
 }).annotate({ identifier: "AddOperatorRequest" });
 

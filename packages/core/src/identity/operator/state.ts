@@ -3,8 +3,9 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { OperatorEvent } from "./events.ts";
 import type { PersonRole } from "../../kernel/person.ts";
+import { pickRights, type Rights } from "../scope/patterns.ts";
 
-export interface OperatorRow {
+export interface OperatorRow extends Rights {
   readonly role: PersonRole;
   /** Counts the times that this name was added; 0 for a certificate of bootstrap. */
   readonly issue: number;
@@ -43,6 +44,7 @@ export function evolveOperator(row: OperatorRow | undefined, event: OperatorEven
         revoked: null,
         ...(admin !== undefined && { admin }),
         ...(program && { program }),
+        ...(row?.issue === issue && pickRights(row)),
       };
     }
     case "OperatorPromoted":
@@ -52,6 +54,9 @@ export function evolveOperator(row: OperatorRow | undefined, event: OperatorEven
     case "OperatorMarkedAsProgram":
       if (row === undefined) throw new Error(`operator ${event.id} does not exist`);
       return { ...row, program: true };
+    case "OperatorRightsSet":
+      if (row === undefined) throw new Error(`operator ${event.id} does not exist`);
+      return { ...row, ...pickRights(event) };
     case "OperatorRevoked":
       if (row === undefined) throw new Error(`operator ${event.id} does not exist`);
       return { ...row, revoked: { by: actor.name, at, reason: event.reason } };

@@ -5,7 +5,7 @@
 import type { X509Certificate } from "node:crypto";
 import { roles, type Role } from "@aether/core/internal/kernel/event";
 import { qualifiedPersonName } from "@aether/core/internal/kernel/grammar";
-import { isPersonRole, loginIdOf } from "@aether/core/internal/kernel/person";
+import { isPersonRole, loginIdOf, personRoles } from "@aether/core/internal/kernel/person";
 
 /** A believed identity. `fingerprint` is the certificate's SHA-256, 64 hex digits in lower case. */
 export interface PeerIdentity {
@@ -15,6 +15,8 @@ export interface PeerIdentity {
   readonly fingerprint: string;
   /** Which of the certificates that `operator add` issued under this name it belongs to, from 1; none for all others. */
   readonly issue?: number;
+  /** The access file is for some applications. Its holder's row says for which. */
+  readonly isScoped?: true;
 }
 
 /** Why a peer was not believed. `foreignCa` and `handshake` are TLS's own refusals, the others ours. */
@@ -41,6 +43,8 @@ export type IsRevoked = (fingerprint: string, who: PeerIdentity) => boolean;
 const clusterIdPattern = /^[0-9a-f]{32}$/;
 const namePattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
 const uriPattern = /^aether:\/\/([^/]+)\/([^/]+)\/([^/]+)$/;
+/** Releases before 0.8.0 know no role with this prefix, so they never take its holder for a person of the whole cluster. */
+const scopedPrefix = "scoped-";
 
 export const isClusterId = (text: string): boolean => clusterIdPattern.test(text);
 /** 1 to 64 letters, digits, `.`, `_` and `-`, beginning and ending with a letter or digit. */
@@ -48,7 +52,8 @@ export const isPrincipalName = (text: string): boolean => namePattern.test(text)
 /** A person may also be NAME@TENANT, or have the name of a login. Releases that know neither refuse that as malformed. */
 export const isNameOf = (role: string, name: string): boolean =>
   isPrincipalName(name) || (isPersonRole(role) && (qualifiedPersonName.pattern.test(name) || loginIdOf(name) !== undefined));
-export const identityUri = (clusterId: string, role: Role, name: string): string => `aether://${clusterId}/${role}/${name}`;
+export const identityUri = (clusterId: string, role: Role, name: string, isScoped = false): string =>
+  `aether://${clusterId}/${isScoped ? scopedPrefix : ""}${role}/${name}`;
 /** Stands beside the identity; versions that do not know it read past it. */
 export const issueUri = (issue: number): string => `urn:aether:issue:${issue}`;
 
@@ -68,7 +73,9 @@ export function readIdentity(
   if (uri === undefined || uris.length > 1)
     return refuse("malformed", `${uris.length} aether:// URIs in the certificate, not one`);
   const parts = uriPattern.exec(uri);
-  const [, cluster = "", role = "", name = ""] = parts ?? [];
+  const [, cluster = "", written = "", name = ""] = parts ?? [];
+  const scopedRole = personRoles.find((one) => written === scopedPrefix + one);
+  const role = scopedRole ?? written;
   if (!isClusterId(cluster) || !isNameOf(role, name))
     return refuse("malformed", `not aether://<cluster>/<role>/<name>: ${clip(uri)}`);
   if (clusterId !== null && cluster !== clusterId) return refuse("wrongCluster", `of cluster ${cluster}, not ${clusterId}`);
@@ -78,7 +85,14 @@ export function readIdentity(
   }
   const fingerprint = certificate.fingerprint256.replaceAll(":", "").toLowerCase();
   const issue = issueOf(certificate);
-  const who = { clusterId: cluster, role, name, fingerprint, ...(issue === 0 ? {} : { issue }) };
+  const who: PeerIdentity = {
+    clusterId: cluster,
+    role,
+    name,
+    fingerprint,
+    ...(issue === 0 ? {} : { issue }),
+    ...(scopedRole && { isScoped: true }),
+  };
   if (isRevoked(fingerprint, who)) return refuse("revoked", `${role}:${name} ${fingerprint.slice(0, 16)}`);
   return who;
 }

@@ -33,6 +33,8 @@ export interface IssueRequest {
   readonly until?: number;
   /** For a person: how many times the name has been added. A certificate with an older number is refused. */
   readonly issue?: number;
+  /** For an access file that is confined to some applications. */
+  readonly isScoped?: boolean;
 }
 
 export interface ClusterCa {
@@ -210,7 +212,10 @@ function edgeLeaf(domains: readonly string[], days: number): Leaf {
 }
 
 function alternativeNames(request: IssueRequest): JsonGeneralName[] {
-  const uri: JsonGeneralName = { type: "url", value: identityUri(request.clusterId, request.role, request.name) };
+  const uri: JsonGeneralName = {
+    type: "url",
+    value: identityUri(request.clusterId, request.role, request.name, request.isScoped),
+  };
   const issue: JsonGeneralName[] = request.issue === undefined ? [] : [{ type: "url", value: issueUri(request.issue) }];
   return [uri, ...issue, ...request.hosts.map((value): JsonGeneralName => ({ type: isIP(value) === 0 ? "dns" : "ip", value }))];
 }

@@ -16,11 +16,12 @@ export async function reissue(ca: ClusterCa, old: X509Certificate, until?: numbe
   if (issuerIn(casIn(ca.trusted ?? ca.certificate), old) === undefined) throw new RangeError("the certificate is of another CA");
   const who = readIdentity(old, null, () => false, null);
   if (isRefusal(who)) throw new RangeError(`this certificate cannot be issued again: ${who.detail}`);
-  const { clusterId, role, name, issue } = who;
+  const { clusterId, role, name, issue, isScoped = false } = who;
   const request = {
     clusterId,
     role,
     name,
+    isScoped,
     hosts: hostsOf(old),
     days: lifetimeDays(old),
     ...(issue === undefined ? {} : { issue }),

@@ -33,11 +33,14 @@ export class Revocations {
     });
   }
 
-  refusalOf({ name, role, issue = 0 }: Pick<PeerIdentity, "name" | "role" | "issue">): Rejection | null {
+  refusalOf({ name, role, issue = 0, isScoped }: Pick<PeerIdentity, "name" | "role" | "issue" | "isScoped">): Rejection | null {
     const agent = role === "agent" ? this.#world?.get(agents, name)?.row : undefined;
     if (agent !== undefined && agentLifecycle(agent) !== "active")
       return reject("unauthenticated", `node ${name} was revoked or has left`);
     if (loginIdOf(name) !== undefined) return loginRefusal(this.#world, name, issue, Date.now());
+    // Only the row has the scope. Without it the holder would pass for a person of the whole cluster.
+    if (isScoped === true && issue > (this.#rows.get(name)?.issue ?? 0))
+      return reject("not_ready", `this member does not know the access of ${name} yet`, "ask again, or ask another member");
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;
   }
 

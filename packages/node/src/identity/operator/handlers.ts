@@ -47,7 +47,15 @@ async function add(o: Deps, asked: Asked, { name, publicKey, program, ...terms }
   const written = await submitCommand(o, asked, AddOperator.unparsed(name, { ...terms, ...(program && { program }) }));
   if ("rejected" in written) return written;
   const { issue } = written.answer as { readonly issue: number };
-  const request = { clusterId: o.cluster.id, name, hosts: [], issue, days: personDays, ...terms };
+  const request = {
+    clusterId: o.cluster.id,
+    name,
+    hosts: [],
+    issue,
+    days: personDays,
+    isScoped: terms.scope !== undefined,
+    ...terms,
+  };
   return { index: written.index, certificate: await ca.certify(request, publicKey) };
 }
 

@@ -8,4 +8,8 @@ export const samples = [
   events.OperatorPromoted.of("oncall", {}),
   events.OperatorDemoted.of("oncall", {}),
   events.OperatorMarkedAsProgram.of("oncall", {}),
+  events.OperatorRightsSet.of("assistant", {
+    scope: { applications: ["shop", "shop-pr-*"], hosts: ["*.preview.example.com"], secrets: ["previews/*"] },
+    proposes: true,
+  }),
 ];

@@ -1,0 +1,41 @@
+/** The flags that narrow a grant. */
+import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { Invocation, Flag } from "../../base/terminal/command.ts";
+import { usage } from "../../base/terminal/failure.ts";
+
+export const rightsFlags: readonly Flag[] = [
+  {
+    name: "app",
+    kind: "text",
+    many: true,
+    placeholder: "NAME",
+    about: "only for this application; a final * matches any ending",
+  },
+  {
+    name: "host",
+    kind: "text",
+    many: true,
+    placeholder: "HOST",
+    about: "with --app: files may also route this host, or those of *.DOMAIN",
+  },
+  {
+    name: "secret",
+    kind: "text",
+    many: true,
+    placeholder: "PATH",
+    about: "with --app: files may also name this secret; a final * matches any ending",
+  },
+  { name: "propose", kind: "switch", about: "may read and propose changes, but make none" },
+];
+
+export const readRights = (call: Invocation): Rights => buildRights((flag) => call.texts(flag), call.switched("propose"));
+
+export function buildRights(valuesOf: (key: "app" | "host" | "secret") => readonly string[], proposes: boolean): Rights {
+  const applications = valuesOf("app");
+  const hosts = valuesOf("host");
+  const secrets = valuesOf("secret");
+  if (applications.length === 0 && hosts.length + secrets.length > 0)
+    throw usage("hosts and secrets are granted only together with applications", "name an application too");
+  const scope = { applications, ...(hosts.length > 0 && { hosts }), ...(secrets.length > 0 && { secrets }) };
+  return { ...(applications.length > 0 && { scope }), ...(proposes && { proposes }) };
+}

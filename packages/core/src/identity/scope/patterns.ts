@@ -1,0 +1,38 @@
+/** What a grant says besides its role and tenant. No imports, so that any client can load it. */
+
+/** Confines somebody to some applications. */
+export interface AccessScope {
+  /** Names, or prefixes with a final `*`. */
+  readonly applications: readonly string[];
+  /** Host names, or `*.DOMAIN`, that a file may route besides those that its application has. */
+  readonly hosts?: readonly string[];
+  /** Paths, or prefixes with a final `*`, that a file may name besides those that its application has. */
+  readonly secrets?: readonly string[];
+}
+
+export interface Rights {
+  readonly scope?: AccessScope;
+  /** Of a viewer, who may then submit proposals. */
+  readonly proposes?: true;
+}
+
+export const matchesPattern = (pattern: string, name: string): boolean =>
+  pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
+
+/** Somebody without a scope has every application. */
+export const coversApplication = (scope: AccessScope | undefined, application: string): boolean =>
+  scope === undefined || scope.applications.some((pattern) => matchesPattern(pattern, application));
+
+/** The rights of a row, a grant or a command, without keys for those that it lacks. */
+export const pickRights = ({ scope, proposes }: Rights): Rights => ({ ...(scope && { scope }), ...(proposes && { proposes }) });
+
+export const hasRights = ({ scope, proposes }: Rights): boolean => scope !== undefined || proposes !== undefined;
+
+/** "app=shop,app=shop-pr-*,propose". It is empty without rights. */
+export const formatRights = ({ scope, proposes }: Rights): string =>
+  [
+    ...(scope?.applications ?? []).map((pattern) => `app=${pattern}`),
+    ...(scope?.hosts ?? []).map((pattern) => `host=${pattern}`),
+    ...(scope?.secrets ?? []).map((pattern) => `secret=${pattern}`),
+    ...(proposes === true ? ["propose"] : []),
+  ].join(",");
