@@ -79,7 +79,7 @@ const refusedWith = (text: string) => ({ rejected: true, message: expect.stringC
 afterEach(() => void vi.restoreAllMocks());
 
 describe("the list is passed by", () => {
-  const ofEachStep = ["guardSiteProfile", "guardObservedNodes", "guardAdminActs"];
+  const ofEachStep = ["guardScope", "guardSiteProfile", "guardObservedNodes", "guardAdminActs"];
 
   it("a command", () => {
     const site = new Site();
@@ -92,14 +92,14 @@ describe("the list is passed by", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.tryFiles(database("other"))).toMatchObject(refusedWith("db.0.data"));
-    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyObjects: ["guardData"] });
+    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyObjects: ["guardScope", "guardData"] });
   });
 
   it("a git source, in the same way", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.commit(newFile)).toBe("GitCommitApplied");
-    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyGitCommit: ["guardData"] });
+    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyGitCommit: ["guardScope", "guardData"] });
   });
 
   it("a restore", () => {
@@ -114,10 +114,11 @@ describe("the list is passed by", () => {
     const asked = recordGuards();
     site.decide(ConfigureCluster.decidedBy(() => nothing));
     expect(asked["ConfigureCluster"]).toEqual([
+      "guardScope",
       "guardNetworkSettings",
       "guardVisitorAddresses",
       "guardDefaultBackups",
-      ...ofEachStep,
+      ...ofEachStep.slice(1),
       "guardOwners",
       "guardData",
     ]);

@@ -19,9 +19,14 @@ import { ApplyGitCommit } from "./sources/git-source/commands.ts";
 import { guardRestoreFromGit } from "./sources/git-source/suspend-on-restore.ts";
 import { guardOwners } from "./sources/ownership/guard.ts";
 import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
+import { admitInScope, guardScope } from "./sources/scope/guard.ts";
+import { isPersonRole } from "./kernel/person.ts";
 
 export const guards: readonly Guard[] = [
-  // Would it work? These complete the rule of a lower domain. They come first, because no permission would make the command right.
+  // Is it within the caller's applications? This is first, because the later refusals may name what lies outside them.
+  { admit: admitInScope, check: guardScope, covers: ({ roles }) => roles.some(isPersonRole) },
+
+  // Would it work? These complete the rule of a lower domain. They come early, because no permission would make the command right.
   { check: guardLostPromotions, covers: only(SettleGeneration) },
   { check: guardEntranceReach, covers: only(OpenEntrance) },
   { check: guardRoutedPorts, covers: only(SetRouting) },

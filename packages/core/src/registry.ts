@@ -73,4 +73,7 @@ const sorted = sortNouns([
 const nouns = [...sorted, alertRuleNoun(sorted), ownershipNoun(getRegistry)];
 const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefined));
 
-export const registry: Registry = makeRegistry([...nouns, ...restoring].map((noun) => withGuards(guards, getRegistry, noun)));
+export const registry: Registry = {
+  ...makeRegistry([...nouns, ...restoring].map((noun) => withGuards(guards, getRegistry, noun))),
+  secretGrants,
+};

@@ -48,6 +48,7 @@ export const clientRoutes = {
   operators: {
     list: "GET /v1/operators",
     add: "POST /v1/operators",
+    reach: "GET /v1/scope-reach",
     revoke: "POST /v1/operators/{name}/revoke",
     setAdmin: "PUT /v1/operators/{name}/admin",
     machineLogin: "POST /v1/machine-login",

@@ -17,6 +17,8 @@ export interface Guard {
   /** Returns the proposal's decision, an amended one, or a refusal. */
   readonly check: (proposal: Proposal) => Decision;
   readonly covers: (rule: CommandType) => boolean;
+  /** Is asked before the rule, whose own refusals could tell the caller of things that are hidden from them. */
+  readonly admit?: (request: Omit<Proposal, "decision">) => Rejection | null;
   /** The guard is not asked about the single steps of a plan. */
   readonly skipsPlanSteps?: true;
   /** Gives the true cause where the rule has refused for a misleading one. */
@@ -32,6 +34,10 @@ export const withGuards = (guards: readonly Guard[], registry: () => Registry, n
 export function guardRule(guards: readonly Guard[], registry: () => Registry, rule: CommandType): Decide<Command> {
   const covering = guards.filter((guard) => guard.covers(rule));
   return (world, command, context) => {
+    for (const { admit } of covering) {
+      const refusal = admit?.({ world, command, context, registry: registry() }) ?? null;
+      if (refusal !== null) return refusal;
+    }
     let decision = rule.decide(world, command, context);
     if ("rejected" in decision) return explainRefusal(covering, world, command, decision);
     for (const guard of covering) {

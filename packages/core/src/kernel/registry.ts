@@ -1,10 +1,13 @@
 import type { CommandType } from "./command.ts";
 import { nameAtLevel, type DomainEvent } from "./event.ts";
 import type { EventType, Noun } from "./noun.ts";
+import type { SecretGrant } from "./domain.ts";
 
 /** All nouns, indexed by what the store and the server look them up by. */
 export interface Registry {
   readonly nouns: readonly Noun[];
+  /** Of all domains. A registry of only some nouns has none. */
+  readonly secretGrants?: readonly SecretGrant[];
   noun(name: string): Noun | undefined;
   nounOf(eventType: string): Noun | undefined;
   event(type: string): EventType | undefined;

@@ -13,3 +13,7 @@ export const qualified = (name: string, tenant: string | undefined): string =>
 
 /** Whether the caller may know of a thing of this tenant, or of none. */
 export const sees = (caller: Named, owner: string | null | undefined): boolean => (tenantOf(caller) ?? owner) === owner;
+
+/** Whether the caller reads only a part of the cluster: that of a tenant, or of the applications to which `world` is confined. */
+export const isConfined = (world: { readonly confinement?: unknown }, caller: Named): boolean =>
+  world.confinement !== undefined || tenantOf(caller) !== undefined;

@@ -74,6 +74,15 @@ export interface World {
   nextDue(after?: number): number | null;
   /** Bytes of the noun's rows as this member encoded them last, where the world has a disk. For quotas; never for what is applied. */
   storedBytes?(table: Table<never> | TableName): number;
+  /** Present if this world shows only the rows of some applications (workloads/scope/confined-world.ts). */
+  readonly confinement?: Confinement;
+}
+
+export interface Confinement {
+  /** For what would come out wrong without the hidden rows. None of them may reach the reader. */
+  readonly whole: World;
+  /** Whether the thing belongs to one of the applications. */
+  owns(noun: string, id: string): boolean;
 }
 
 export const tableName = (table: Table<never> | string): TableName => byName(typeof table === "string" ? table : table.name);

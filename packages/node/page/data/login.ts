@@ -9,16 +9,21 @@ const callbackPath: typeof protocol.callbackPath = "/callback";
 const key = "aether-login";
 
 /** `hash` is where the person wanted to go. */
-type Begun = protocol.LoginStart & { readonly hash: string; readonly tenant?: string };
+type Begun = protocol.LoginStart & { readonly hash: string; readonly tenant?: string; readonly application?: string };
 
 /** Rejects if people cannot log in here. */
 export const readProvider = (): Promise<{ readonly issuer: string }> => callAny(startPath, { anonymous: true });
 
-export async function beginLogin(tenant: string): Promise<void> {
+export async function beginLogin(tenant: string, application: string): Promise<void> {
   const start = await callAny<protocol.LoginStart>(startPath, { method: "POST", body: {}, anonymous: true });
   sessionStorage.setItem(
     key,
-    JSON.stringify({ ...start, hash: location.hash, ...(tenant !== "" && { tenant }) } satisfies Begun),
+    JSON.stringify({
+      ...start,
+      hash: location.hash,
+      ...(tenant !== "" && { tenant }),
+      ...(application !== "" && { application }),
+    } satisfies Begun),
   );
   location.assign(start.url);
 }
@@ -37,6 +42,6 @@ export function takeCallback(): Entrance | null {
   if ((query.get("iss") ?? begun.issuer) !== begun.issuer) return fail("the answer is from another provider");
   const code = query.get("code");
   if (code === null) return fail(`the provider refused the login: ${query.get("error_description") ?? query.get("error")}`);
-  const body: protocol.LoginProof = { code, verifier: begun.verifier, tenant: begun.tenant };
+  const body: protocol.LoginProof = { code, verifier: begun.verifier, tenant: begun.tenant, application: begun.application };
   return () => callAny(endPath, { method: "POST", body, anonymous: true });
 }

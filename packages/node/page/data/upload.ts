@@ -26,8 +26,9 @@ export interface HashedFile {
 /** In parts, because the browser's own digest needs the whole file in memory. */
 export async function hashFile(blob: Blob, name: string, { signal, report }: Work): Promise<HashedFile> {
   if (blob.size === 0) throw failure(`${name} is empty`, "check the step that made it");
-  const { tenant } = state.session!;
-  const hashes = [sha256.create(), ...(tenant === null ? [] : [sha256.create().update(new TextEncoder().encode(`${tenant}\n`))])];
+  const { tenant, applications, name: person } = state.session!;
+  const prover = applications === undefined ? tenant : person;
+  const hashes = [sha256.create(), ...(prover === null ? [] : [sha256.create().update(new TextEncoder().encode(`${prover}\n`))])];
   for (let at = 0; at < blob.size; at += partBytes) {
     signal.throwIfAborted();
     report({ text: `Reading ${name} (${sizeText(blob.size)})`, part: at / blob.size });

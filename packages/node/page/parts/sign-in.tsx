@@ -13,8 +13,9 @@ export function SignIn({ why }: { readonly why: string }) {
     return <Empty command="aether dashboard">{why} To get a link that signs you in, run this in a terminal:</Empty>;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const tenant = new FormData(event.currentTarget as HTMLFormElement).get("tenant") as string;
-    beginLogin(tenant.trim().toLowerCase()).catch((error: unknown) => setProblem(problemOf(error)));
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    const read = (field: string): string => (form.get(field) as string).trim().toLowerCase();
+    beginLogin(read("tenant"), read("application")).catch((error: unknown) => setProblem(problemOf(error)));
   };
   return (
     <>
@@ -22,9 +23,12 @@ export function SignIn({ why }: { readonly why: string }) {
         <p role="status">{why}</p>
         <button class="primary">Sign in at {new URL(issuer).hostname}</button>
         <details>
-          <summary>I belong to several tenants</summary>
+          <summary>I belong to several tenants or teams</summary>
           <label>
             Tenant <input name="tenant" maxLength={64} autocomplete="off" autocapitalize="none" />
+          </label>
+          <label>
+            Application <input name="application" maxLength={64} autocomplete="off" autocapitalize="none" />
           </label>
         </details>
         {problem !== null && <Failure problem={problem} />}

@@ -14,6 +14,7 @@ import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { cut } from "../text/words.ts";
+import { withRights } from "@aether/core/internal/identity/scope/patterns";
 
 type People = typeof OperatorsAnswer.Type;
 type LoginList = { readonly logins: readonly LoginAnswer[] };
@@ -67,7 +68,7 @@ function AccessFiles() {
                 Person: ({ name }) => named(name),
                 State: (one) =>
                   isValid(one) ? <Status of="valid" tone="good" /> : <Status of={one.revoked ? "revoked" : "expired"} />,
-                Role: ({ role, admin }) => (admin ? "admin" : role),
+                Role: (one) => (one.admin ? "admin" : withRights(one.role, one)),
                 Ends: (one) => (one.renews && isValid(one) ? "renews itself" : <Time at={one.revoked?.at ?? one.until} />),
                 "Added by": ({ addedBy }) => addedBy,
                 Revoked: ({ revoked }) => revoked && `by ${revoked.by}${revoked.reason && `: ${revoked.reason}`}`,
@@ -135,12 +136,12 @@ function Logins() {
         columns={{
           Account: ({ account }) => account,
           Name: ({ name }) => named(name),
-          Role: ({ role }) => role,
+          Role: (one) => withRights(one.role, one),
           Group: ({ group }) => group,
           From: ({ from }) => from,
           Ends: ({ until }) => <Time at={until} />,
-          // The name is NAME+ID or NAME+ID@TENANT.
-          Actions: ({ name }) => rowTools(<Revoke name={name} path={apiPaths.logins.revoke(name.split(/[+@]/)[1]!)} />),
+          // The name is NAME+ID, and may go on with ~TAG or @TENANT.
+          Actions: ({ name }) => rowTools(<Revoke name={name} path={apiPaths.logins.revoke(name.split(/[+~@]/)[1]!)} />),
         }}
       />
     </Card>

@@ -38,6 +38,7 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
     port: d.configuration.listen.port,
     tls: d.tls,
     refusalOf: (who) => d.revocations.refusalOf(who),
+    rightsOf: (who) => d.revocations.rightsOf(who),
     clusterId: d.configuration.cluster.id,
     connections: ownConnections((facts) => d.log.warn("connections-full", { ...facts, next: fullHint })),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),

@@ -1,11 +1,12 @@
 /** The routes of files. Their readers and writers are loaded at the first request. */
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { fileRoutes } from "@aether/core/internal/sources/file/routes";
 import { noObject, showObject } from "@aether/core/internal/sources/object/routes";
 import { TenantShares } from "../base/http/tenant-shares.ts";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
 import type { FilePlanParts } from "./plan-file.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 const { routes } = fileRoutes;
 /** More than one each: the editor checks a text while it is typed, and a tenant has several people. */
@@ -16,13 +17,13 @@ export const fileHandlers: readonly Handler<FilePlanParts>[] = [
     const { exportObjects } = await import("@aether/core/internal/sources/file/write");
     const at = await readPoint(d, query.consistency ?? "linearizable");
     if (typeof at !== "number") return at;
-    const object = showObject(d.store.world, caller, params);
+    const object = showObject(worldFor(d.store.world, caller), caller, params);
     if (object === undefined) return noObject(params);
     const { files, faults } = exportObjects([object]);
     return { name: "", text: "", ...files[0], faults };
   }),
   handle(routes.plan, async (d, { payload, caller }) => {
-    const tenant = tenantOf(caller);
+    const tenant = shareKeyOf(d.store.world, caller);
     const release = tenant === undefined ? () => undefined : tenantsPlans.take(tenant);
     if ("rejected" in release) return release;
     return import("./plan-file.ts").then(({ planFile }) => planFile(d, payload, caller)).finally(release);

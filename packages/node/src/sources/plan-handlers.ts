@@ -14,6 +14,8 @@ import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
 import { askForBids } from "../workloads/scheduler/ask-for-bids.ts";
 import { backupPolicyOf } from "@aether/core/internal/workloads/spec/default-backup";
+import { operatorRoutes } from "@aether/core/internal/identity/operator/routes";
+import { listReach } from "@aether/core/internal/sources/scope/reach";
 
 export type PlanParts = WorldParts & AgentParts;
 
@@ -29,6 +31,11 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? previewStakes(registry, d.store.world, payload, asOperator(d, caller)) : at;
+  }),
+  handle(operatorRoutes.routes.reach, async (d, { query }) => {
+    const at = await readPoint(d, "linearizable");
+    const scope = { applications: query.applications.split(",") };
+    return typeof at === "number" ? { applications: listReach(registry, d.store.world, scope) } : at;
   }),
 ];
 

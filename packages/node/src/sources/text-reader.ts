@@ -23,7 +23,7 @@ import { loginPath } from "@aether/core/internal/workloads/secret/registry-login
 import { findCommandFault } from "@aether/core/internal/workloads/spec/archives";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../base/process/input-fault.ts";
-import { tenantRefusal } from "../workloads/registry/handlers.ts";
+import { tenantRefusal, scopeRefusal } from "../workloads/registry/handlers.ts";
 import { isLocalHost } from "../workloads/registry/local-host.ts";
 import { parseImageName } from "../workloads/registry/reference.ts";
 import { readLogin, resolveImage } from "../workloads/registry/resolve.ts";
@@ -32,6 +32,7 @@ import { countFileValues, countIncludedValues, valuesMax } from "./file-values.t
 import { readDocument } from "./git/commit-files.ts";
 import { orKnownImage, pinObject, readClusterFacts } from "./pin-object.ts";
 import type { PlanParts } from "./plan-handlers.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export type TextReaderParts = Pick<PlanParts, "store"> & { readonly secrets: Pick<MemberSecrets, "forAgent"> };
 
@@ -182,7 +183,7 @@ export class TextReader {
         if (model === undefined) return policy;
         return { ...policy, model: (await this.#pinOrRecordFault(fileObject, [], model)) as ArtifactPin };
       },
-      (workload) => readClusterFacts(this.#parts.store.world, this.#caller, workload),
+      (workload) => readClusterFacts(worldFor(this.#parts.store.world, this.#caller), this.#caller, workload),
     );
   }
 
@@ -239,7 +240,7 @@ export class TextReader {
   }
 
   #pinStoredArtifact(name: string): ArtifactPin {
-    const found = findArtifacts(this.#parts.store.world, name, this.#caller);
+    const found = findArtifacts(worldFor(this.#parts.store.world, this.#caller), name, this.#caller);
     if ("rejected" in found)
       throw new InputFault(found.message, `upload it first; an image of Docker Hub is written docker.io/library/${name}`);
     const [{ digest, tag }] = found;
@@ -252,7 +253,8 @@ export class TextReader {
     const isTag = digest === undefined;
     // A tenant's people may name the well-known public registries, and those for which an operator has stored a login, but no loopback address.
     // This check needs no connection, so it also runs with `check`.
-    const refusal = isTag ? tenantRefusal(this.#parts.store.world, this.#caller, host) : null;
+    const { world } = this.#parts.store;
+    const refusal = isTag ? (tenantRefusal(world, this.#caller, host) ?? scopeRefusal(world, this.#caller, image, tenant)) : null;
     if (refusal !== null) throw new InputFault(refusal.message, "name the image by its digest");
     if (this.#request.check === true) return { reference: image };
 

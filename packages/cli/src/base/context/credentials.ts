@@ -91,11 +91,11 @@ export function checkDates(person: Person, ca: X509Certificate, now: number): vo
   throw new NoAccess(message, `set the clock; if it is right, ${cureFor(person)}`);
 }
 
-function cureFor({ name, role, issue }: Person): string {
+function cureFor({ name, role, issue, isScoped }: Person): string {
   if (loginIdOf(name) !== undefined) return "run aether login";
   if (issue === 0)
     return "issue it again where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE";
-  return `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
+  return `ask an operator for a new access file (${addLine(name, role, false, isScoped)}), then: aether context import FILE`;
 }
 
 export function isKeyOf(certificate: X509Certificate, key: string): boolean {

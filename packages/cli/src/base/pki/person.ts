@@ -1,6 +1,6 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { isPersonRole, nearestName, type PersonRole } from "@aether/core/internal/kernel/person";
+import { isPersonRole, nearestName, type PersonRole, hasRightsTag } from "@aether/core/internal/kernel/person";
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { userInfo } from "node:os";
@@ -14,6 +14,7 @@ export interface Person {
   readonly name: string;
   readonly role: PersonRole;
   readonly issue: number;
+  readonly isScoped?: true;
   /** When the certificate ends, Unix milliseconds. */
   readonly until: number;
   readonly certificate: X509Certificate;
@@ -25,8 +26,8 @@ export function parsePerson(pem: string): Person | null {
   if (certificate === null) return null;
   const who = readIdentity(certificate, null, () => false, null);
   if (isRefusal(who) || !isPersonRole(who.role)) return null;
-  const { clusterId, name, role, issue = 0 } = who;
-  return { clusterId, name, role, issue, until: certificate.validToDate.getTime(), certificate };
+  const { clusterId, name, role, issue = 0, isScoped } = who;
+  return { clusterId, name, role, issue, ...(isScoped && { isScoped }), until: certificate.validToDate.getTime(), certificate };
 }
 
 /** The same for a file; null also when it cannot be read. Every command comes here, and reading at once spares it Node's thread pool. */
@@ -41,6 +42,12 @@ export async function readPerson(path: string): Promise<Person | null> {
 /** The tenant of the person whose context this is. */
 export const ownTenant = async (context: { readonly certificate: string }): Promise<string | undefined> =>
   tenantOf((await readPerson(context.certificate)) ?? { name: "" });
+
+/** Whether the person of this context may have access only to some applications. A login that may only propose looks the same. */
+export async function mayBeScoped(context: { readonly certificate: string }): Promise<boolean> {
+  const person = await readPerson(context.certificate);
+  return person !== null && (person.isScoped === true || hasRightsTag(person.name));
+}
 
 export function certificateOf(pemOrDer: string | Buffer): X509Certificate | null {
   try {

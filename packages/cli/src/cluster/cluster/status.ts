@@ -33,7 +33,7 @@ import { connectContext, resolveContext, type Connection } from "../../base/cont
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
 import { findLaggingAgents, renderLaggingAgents, type LaggingAgents } from "./lagging-agents.ts";
-import { ownTenant } from "../../base/pki/person.ts";
+import { ownTenant, mayBeScoped } from "../../base/pki/person.ts";
 import { findDisruption } from "../../base/members/disruption.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
@@ -103,6 +103,8 @@ async function fetchStatus(call: Invocation, shell: Shell): Promise<StatusView> 
   }
   const connection = await connectContext(context);
   try {
+    // This read fails with the true cause for somebody who has access only to some applications.
+    if (await mayBeScoped(context)) await clientOf(connection.api).health.member();
     return await readStatus(connection, shell);
   } finally {
     connection.close();

@@ -37,12 +37,17 @@ export const run: Run = async (call, shell) => {
   const wanted = call.text("name") ?? again?.name;
   if (wanted !== undefined) await checkName(shell.home, wanted);
   const kept = again === undefined ? {} : await keptChoices(again);
-  const { role, tenant } = (given.role ?? given.tenant) === undefined ? kept : given;
+  const { role, tenant, application } = (given.role ?? given.tenant ?? given.application) === undefined ? kept : given;
   const port = given.port ?? kept.port;
   const key = makeKey();
   const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" }).toString();
   const ask = askMembers([givenEndpoint(call) ?? endpoints].flat(), pins);
-  const attempt = { ask, request: { publicKey, role, tenant }, shell, withinMs: call.duration("timeout") ?? 600_000 };
+  const attempt = {
+    ask,
+    request: { publicKey, role, tenant, application },
+    shell,
+    withinMs: call.duration("timeout") ?? 600_000,
+  };
   const byBrowser = !call.switched("device") && (call.switched("browser") || given.port !== undefined || hasBrowser(shell.env));
   const flow = (): Promise<Issued> => (byBrowser ? logInByBrowser(attempt, port ?? 0) : logInByDevice(attempt));
   const issued = await untilInterrupted(shell, flow, "nothing was changed");
@@ -58,7 +63,7 @@ export const run: Run = async (call, shell) => {
   await writeDurably(context.ca, issued.ca);
   await writeDurably(context.key, key, 0o600);
   await writeDurably(context.certificate, issued.certificate);
-  await writeDurably(choicesFile(context), `${JSON.stringify({ role, tenant, port })}\n`);
+  await writeDurably(choicesFile(context), `${JSON.stringify({ role, tenant, application, port })}\n`);
   await saveContext(shell.home, context, true);
   const { name, until } = person;
   const words = `${printable(issued.account)} is logged in to ${current}, as ${person.role} ${name} (until ${momentText(until)} UTC)`;
@@ -74,7 +79,7 @@ function parseChoices(call: Invocation): Choices {
   if (port !== undefined && (port < 1 || port > 65_535)) throw usage(`--port ${port} is not from 1 to 65535`, "");
   if (call.switched("device") && (call.switched("browser") || port !== undefined))
     throw usage("--device excludes --browser and --port", "leave one out");
-  return { role, port, tenant: call.text("tenant") };
+  return { role, port, tenant: call.text("tenant"), application: call.text("app") };
 }
 
 const choicesFile = ({ key }: Context): string => join(dirname(key), "login.json");

@@ -21,6 +21,10 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { homePath, readLines } from "../../base/terminal/text-file.ts";
 import { certificatesOf, pinsOf } from "./pins.ts";
+import { parseRights } from "../operator/rights-flags.ts";
+import { hasRights } from "@aether/core/internal/identity/scope/patterns";
+import { warnOfReach } from "../operator/reach.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 
 export const set: Run = async (call, shell) => {
   let provider = await parseProvider(call);
@@ -28,6 +32,8 @@ export const set: Run = async (call, shell) => {
     // This comes before the first check, because an older member would not know these keys.
     if (provider.clientSecret !== undefined) await requireLoginOptions(connection, "--client-secret");
     if (provider.dashboard === true) await requireLoginOptions(connection, "--dashboard");
+    if (provider.grants.some(hasRights)) await requireFeature(connection.api, "accessScopes", "a grant with app: or propose");
+    for (const grant of provider.grants) await warnOfReach(connection.api, shell, `the group ${grant.group}`, grant);
     let { findings } = await checkProvider(connection, provider);
     // Entra ID refuses a login that asks for this scope, and sends the claim without it.
     if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
@@ -117,10 +123,11 @@ async function parseProvider(call: Invocation): Promise<OidcProvider> {
   };
 }
 
-/** ROLE[@TENANT]=GROUP. The group comes last, because it may hold any character: `viewer=cn=staff,dc=example`. */
+/** ROLE[@TENANT][,RIGHT…]=GROUP. The group comes last, because it may hold any character: `viewer=cn=staff,dc=example`. */
 function parseGrant(text: string): Grant {
-  const [, role = "", tenant, group = ""] = /^([^@=]*)(?:@([^=]+))?=(.+)$/s.exec(text) ?? [];
-  if (isPersonRole(role)) return { group, role, ...(tenant === undefined ? {} : { tenant }) };
+  const [, role = "", tenant, rights = "", group = ""] = /^([^@,=]*)(?:@([^,=]+))?(,[^=]*)?=(.+)$/s.exec(text) ?? [];
+  if (isPersonRole(role))
+    return { group, role, ...(tenant === undefined ? {} : { tenant }), ...parseRights(rights.split(",").slice(1)) };
   const hint = "for example --grant operator=platform, or --grant viewer@shop=shop-team";
   throw usage(`--grant ${JSON.stringify(text)} is not ROLE=GROUP with the role operator or viewer`, hint);
 }

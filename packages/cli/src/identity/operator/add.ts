@@ -16,6 +16,7 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { changeOperators } from "./record.ts";
 import { readRights } from "./rights-flags.ts";
 import { hasRights } from "@aether/core/internal/identity/scope/patterns";
+import { warnOfReach } from "./reach.ts";
 
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
 export const run: Run = async (call, shell) => {
@@ -30,24 +31,26 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const { context, api } = connection;
   const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
-  const { index, certificate } = await writeAccess(file, shell, async () => {
+  const { index, certificate, warnings } = await writeAccess(file, shell, async () => {
     if (isProgram) await requireFeature(api, "programIdentities", "--program");
     // An older member might skip the fields that it does not know, and issue a certificate for the whole cluster.
     if (hasRights(rights)) await requireFeature(api, "accessScopes", rights.scope === undefined ? "--propose" : "--app");
+    const ofReach = await warnOfReach(api, shell, name, { role, ...rights });
     const { publicKey, privateKey: key } = makeKeyPair();
     const ca = await readCaCertificate(context.ca);
     const options = once({ body: { name, role, days, publicKey, ...rights, ...(isProgram && { program: true }) } });
     const issued = await changeOperators(connection, shell.home, () => clientOf(api).operators.add(options));
-    return { ...issued, key, ca, endpoints: context.endpoints };
+    return { ...issued, key, ca, endpoints: context.endpoints, warnings: ofReach };
   }).finally(() => connection.close());
   const until = new X509Certificate(certificate).validToDate.getTime();
-  const words = `added ${role} ${name}${days === undefined ? "" : ` until ${momentText(until)}`}`;
+  const forWhat = rights.scope === undefined ? "" : ` for ${rights.scope.applications.join(", ")}`;
+  const words = `added ${role} ${name}${forWhat}${days === undefined ? "" : ` until ${momentText(until)}`}`;
   if (file === "-") shell.err(`${words}\n`);
   else
     printResult(
       call,
       shell,
-      { name, role, ...rights, until, renews: days === undefined, file, index },
+      { name, role, ...rights, until, renews: days === undefined, file, index, ...(warnings.length > 0 && { warnings }) },
       `${words}; wrote ${file}\n${importHint(file)}`,
     );
   return exit.done;

@@ -8,6 +8,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLogins, readOperators } from "./record.ts";
+import { withRights } from "@aether/core/internal/identity/scope/patterns";
 
 type Row = OperatorAnswer & { readonly state: string; readonly current: boolean };
 
@@ -34,7 +35,7 @@ function stateOf({ revoked, until }: OperatorAnswer): string {
 const columns: readonly Column<Row>[] = [
   { title: "", cell: ({ current }) => (current ? "*" : "") },
   { title: "NAME", cell: ({ name }) => name, long: "wrap" },
-  { title: "ROLE", cell: ({ role }) => role },
+  { title: "ROLE", cell: (one) => withRights(one.role, one), long: "wrap" },
   { title: "STATE", cell: ({ state }) => state },
   { title: "UNTIL", cell: ({ until, revoked }) => momentText(revoked?.at ?? until) },
   { title: "RENEWS", cell: ({ renews, state }) => (renews && state === "valid" ? "yes" : "no"), spare: 1 },
@@ -48,7 +49,7 @@ const columns: readonly Column<Row>[] = [
 const loginColumns: readonly Column<LoginAnswer & { readonly current: boolean }>[] = [
   { title: "", cell: ({ current }) => (current ? "*" : "") },
   { title: "LOGGED IN", cell: ({ name }) => name, long: "wrap" },
-  { title: "ROLE", cell: ({ role }) => role },
+  { title: "ROLE", cell: (one) => withRights(one.role, one), long: "wrap" },
   { title: "UNTIL", cell: ({ until }) => momentText(until) },
   { title: "ACCOUNT", cell: ({ account }) => printable(account), long: "wrap" },
   { title: "GROUP", cell: ({ group }) => printable(group), wide: true },

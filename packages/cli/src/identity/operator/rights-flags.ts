@@ -30,7 +30,19 @@ export const rightsFlags: readonly Flag[] = [
 
 export const readRights = (call: Invocation): Rights => buildRights((flag) => call.texts(flag), call.switched("propose"));
 
-export function buildRights(valuesOf: (key: "app" | "host" | "secret") => readonly string[], proposes: boolean): Rights {
+/** The same flags as words of `--grant`, such as `app:shop` and `propose`. */
+export function parseRights(words: readonly string[]): Rights {
+  const unknown = words.find((word) => !/^(?:propose$|(?:app|host|secret):.)/.test(word));
+  if (unknown !== undefined)
+    throw usage(
+      `${JSON.stringify(unknown)} is not app:NAME, host:HOST, secret:PATH or propose`,
+      "for example --grant operator,app:shop=shop-team",
+    );
+  const valuesOf = (key: string) => words.flatMap((word) => (word.startsWith(`${key}:`) ? word.slice(key.length + 1) : []));
+  return buildRights(valuesOf, words.includes("propose"));
+}
+
+function buildRights(valuesOf: (key: "app" | "host" | "secret") => readonly string[], proposes: boolean): Rights {
   const applications = valuesOf("app");
   const hosts = valuesOf("host");
   const secrets = valuesOf("secret");

@@ -9,9 +9,9 @@ import { clientOf } from "../../base/context/api.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
 import { staleNote } from "../../base/context/stale-reads.ts";
-import { ownTenant } from "../../base/pki/person.ts";
+import { ownTenant, mayBeScoped } from "../../base/pki/person.ts";
 import { viewCluster, type ClusterView } from "../../base/members/members.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -35,6 +35,14 @@ export const run: Run = async (call, shell) => {
       "see: aether workload list",
     );
   const connection = await connectContext(context);
+  if (await mayBeScoped(context)) {
+    // The overview has the verdict on the caller's own applications.
+    const { verdict: own } = await clientOf(connection.api)
+      .overview.get()
+      .finally(() => connection.close());
+    printResult(call, shell, own, render(own, shell.paint));
+    return chooseExit(call, own);
+  }
   const { view, advice, memberVerdict } = await fetchHealth(connection, shell).finally(() => connection.close());
   const facts = memberVerdict ?? seenFromHere(view);
   const verdict = withStatus({ ...facts, reasons: [...withAdvice(facts.reasons, advice), ...ownReasons(view)] });
@@ -44,10 +52,14 @@ export const run: Run = async (call, shell) => {
   if (view.featureLevel !== undefined && !levelSupports(view.featureLevel, "alerts"))
     shell.err(`note: only members are checked; alerts need feature level ${levelFor("alerts")}\n`);
   for (const note of memberVerdict?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
+  return chooseExit(call, verdict);
+};
+
+function chooseExit(call: Invocation, verdict: Verdict): number {
   if (verdict.status === "down") return exit.notReady;
   const isToleratedWarning = verdict.status === "warning" && call.text("fail-on") === "critical";
   return verdict.status === "healthy" || isToleratedWarning ? exit.done : exit.failed;
-};
+}
 
 /** Asks again, for up to `noticeMs`, while the member's verdict disagrees with what this computer sees of the members. */
 async function fetchHealth(

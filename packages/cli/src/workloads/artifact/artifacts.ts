@@ -6,7 +6,7 @@ import type { ArchiveEntry } from "@aether/node/internal/agent/workloads/archive
 import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { ownTenant } from "../../base/pki/person.ts";
+import { ownTenant, mayBeScoped, readPerson } from "../../base/pki/person.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";
@@ -70,8 +70,9 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
   try {
     report("reading", 0);
     const digest = await digestOfFile(path);
-    const tenant = await ownTenant(connection.context);
-    const proof = tenant === undefined ? {} : { proof: await proofOfFile(path, tenant) };
+    const { context } = connection;
+    const prover = (await mayBeScoped(context)) ? (await readPerson(context.certificate))?.name : await ownTenant(context);
+    const proof = prover === undefined ? {} : { proof: await proofOfFile(path, prover) };
     const own = tagOfFile(file);
     const tag = {
       name: name ?? own.name,

@@ -17,6 +17,8 @@ import { usedNameRefusal } from "../../workloads/workload/declare.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { routings } from "../routing/state.ts";
 import { services } from "./state.ts";
+import { scopeOfCaller } from "../../identity/scope/rights.ts";
+import { ownsVolume, ownsWorkload } from "../../workloads/scope/ownership.ts";
 
 type Declared = Pick<ScopedName, "kind" | "name">;
 
@@ -81,7 +83,19 @@ export const shortened = (text: string, charsMax: number): string => text.slice(
 const isTaken = (world: World, request: IdRequest, declared: Declared, id: string): boolean =>
   hasHolder(world, request, declared, id) ||
   usedNameRefusal(world, request.actor, id) !== null ||
+  hasHiddenTies(world, request, id) ||
   volumesUnder(world, id).some((volume) => isOthers(world, request, declared, volume));
+
+/** With an id, somebody with a scope would get the releases and the data that another application has left under it, and its users. */
+function hasHiddenTies(world: World, { actor }: IdRequest, id: string): boolean {
+  const scope = scopeOfCaller(world, actor);
+  if (scope === undefined) return false;
+  const tied = [world.get(workloads, id) ?? [], world.by(workloads, "service", id), world.by(workloads, "uses", id)].flat();
+  return (
+    tied.some((each) => !ownsWorkload(world, scope, each.id)) ||
+    volumesUnder(world, id).some((each) => !ownsVolume(world, scope, each.id))
+  );
+}
 
 /** A service shares its id with its routing and with the workload of its releases in place. A job is the workload of its id. */
 function hasHolder(world: World, { tenant }: IdRequest, { kind }: Declared, id: string): boolean {

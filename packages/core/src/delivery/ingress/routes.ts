@@ -3,7 +3,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { addressText } from "../../kernel/address.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { tenantOf } from "../../kernel/tenancy.ts";
+import { isConfined } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { balancers, listBalancersOf } from "./balancer.ts";
 import { CloseEntrance, OpenEntrance } from "./commands.ts";
@@ -94,7 +94,7 @@ export const entranceRoutes = routeGroup("entrances", "Nodes that take the traff
     read: (world, { index, caller }) => ({
       index,
       entrances: shownEntrances(world).map((one) =>
-        tenantOf(caller) === undefined ? { ...one, ...nodeFindingsField(world, one.node) } : { ...one, message: "" },
+        isConfined(world, caller) ? { ...one, message: "" } : { ...one, ...nodeFindingsField(world, one.node) },
       ),
     }),
   }),

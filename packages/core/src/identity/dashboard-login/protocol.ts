@@ -39,6 +39,7 @@ export interface LoginProof {
   readonly verifier: string;
   /** Chooses among the person's grants. */
   readonly tenant?: string | undefined;
+  readonly application?: string | undefined;
 }
 
 /** A websocket offers this and `bearer.TOKEN` as its subprotocols, in this order. */
@@ -49,6 +50,8 @@ export interface SessionAnswer {
   readonly role: "operator" | "viewer";
   /** Null for a person of the whole cluster. */
   readonly tenant: string | null;
+  /** Of a person who has access only to these applications. */
+  readonly applications?: readonly string[];
   /** What the session may call, as "POST /v1/workloads/{name}/stop". */
   readonly routes: readonly string[];
   /** Unix milliseconds. */

@@ -15,6 +15,8 @@ export type Proof = { readonly code: string; readonly verifier: string; readonly
 export interface RequestedGrant {
   readonly role?: PersonRole | undefined;
   readonly tenant?: string | undefined;
+  /** One that the grant's scope covers. From 0.8.0 on. */
+  readonly application?: string | undefined;
 }
 
 /**

@@ -60,7 +60,7 @@ export function decideRecord(
   if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
     return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
   if (row?.renews === false) {
-    const hint = `an operator can replace it: aether operator revoke ${id}, then ${addLine(id, role, row.program)}`;
+    const hint = `an operator can replace it: aether operator revoke ${id}, then ${addLine(id, role, row.program, hasRights(row))}`;
     return reject("conflict", `the certificate of ${id} was issued for a fixed time`, hint);
   }
   if (row !== undefined && until <= row.until) return { events: [] };

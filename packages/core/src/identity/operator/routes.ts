@@ -40,6 +40,13 @@ export const CertificateAnswer = Schema.Struct({ index: Index, certificate: Sche
   identifier: "Certificate",
 });
 
+const Reach = Schema.Struct({
+  application: Schema.String,
+  hostAccess: Schema.Array(Schema.String),
+  shared: Schema.Array(Schema.String),
+});
+export type Reach = typeof Reach.Type;
+
 export const operatorRoutes = routeGroup("operators", "Who may use the cluster.", {
   list: route({
     method: "GET",
@@ -64,6 +71,17 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     headers: writeHeaders,
     payload: AddOperatorRequest,
     success: CertificateAnswer,
+  }),
+  reach: route({
+    method: "GET",
+    path: "/v1/scope-reach",
+    roles: readers,
+    summary: "What access to some applications would open besides them",
+    description:
+      "`applications` is a list of names or patterns with commas. Each that runs is answered with its access to nodes, and with the " +
+      "secrets, services, volumes and repositories that are not its own. From 0.8.0 on.",
+    query: { applications: text(2048) },
+    success: Schema.Struct({ applications: Schema.Array(Reach) }),
   }),
   revoke: route({
     method: "POST",

@@ -28,11 +28,15 @@ export const pickRights = ({ scope, proposes }: Rights): Rights => ({ ...(scope 
 
 export const hasRights = ({ scope, proposes }: Rights): boolean => scope !== undefined || proposes !== undefined;
 
-/** "app=shop,app=shop-pr-*,propose". It is empty without rights. */
+/** "app:shop,app:shop-pr-*,propose". It is empty without rights. */
 export const formatRights = ({ scope, proposes }: Rights): string =>
   [
-    ...(scope?.applications ?? []).map((pattern) => `app=${pattern}`),
-    ...(scope?.hosts ?? []).map((pattern) => `host=${pattern}`),
-    ...(scope?.secrets ?? []).map((pattern) => `secret=${pattern}`),
+    ...(scope?.applications ?? []).map((pattern) => `app:${pattern}`),
+    ...(scope?.hosts ?? []).map((pattern) => `host:${pattern}`),
+    ...(scope?.secrets ?? []).map((pattern) => `secret:${pattern}`),
     ...(proposes === true ? ["propose"] : []),
   ].join(",");
+
+/** "operator,app:shop", as `--grant` takes it. */
+export const withRights = (role: string, rights: Rights): string =>
+  hasRights(rights) ? `${role},${formatRights(rights)}` : role;

@@ -9,6 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { operatorOf } from "../../cluster/cluster/access.ts";
 import { logins } from "../login/state.ts";
 import { formatRights, hasRights, pickRights, type AccessScope, type Rights } from "./patterns.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
 
 /** Of a login whose session has ended while its command was on the way. */
 const noRights: Rights = { scope: { applications: [] } };
@@ -47,3 +48,14 @@ export function rightsRefusal(
     return reject("invalid", "somebody who may only propose has the role viewer", "leave the role out");
   return null;
 }
+
+/** Under this key a member counts the caller's feeds and searches, so that they cannot crowd out the cluster's own people, who have none. */
+export const shareKeyOf = (world: World, caller: Identity): string | undefined =>
+  scopeOfCaller(world, caller) === undefined ? tenantOf(caller) : `~${caller.name}`;
+
+export const outsideScope = ({ applications }: AccessScope, what: string): Rejection =>
+  reject(
+    "forbidden",
+    `your access is to ${applications.join(", ") || "no application"}, and not to ${what}`,
+    "ask an operator of the whole cluster",
+  );

@@ -98,7 +98,9 @@ export function secondApproverRefusal(world: World, id: string, row: OperationRo
 /** An operation that nobody could approve would hold its nodes until it is cancelled. With a provider of logins, anybody may come. */
 export function singleOperatorRefusal(world: World, kind: string): Rejection | null {
   if (providerOf(world) !== undefined) return null;
-  const all = allOperators(world).filter(({ id, row }) => row.role === "operator" && tenantOf({ name: id }) === undefined);
+  const all = allOperators(world).filter(
+    ({ id, row }) => row.role === "operator" && row.scope === undefined && tenantOf({ name: id }) === undefined,
+  );
   const people = new Set(all.flatMap(({ id, row }) => (row.revoked === null ? (personOf(world, id) ?? []) : [])));
   // Bootstrap's operator has no row at first.
   if (people.size + Number(all.every(({ row }) => row.issue > 0)) >= 2) return null;

@@ -34,7 +34,7 @@ export function findingsOf(world: World, conditions: Conditions, thing: Thing, n
     if (subject === undefined || !("check" in condition) || firing.some(({ rule }) => rule === condition.name)) return [];
     const { enabled = true, subjects = "*" } = world.get(alertRuleTable, condition.name)?.row ?? {};
     if (!enabled || !matches(subjects, thing.id)) return [];
-    const found = checkCondition(world, condition, subject, now);
+    const found = checkCondition(world.confinement?.whole ?? world, condition, subject, now);
     if (found === null || found === "unknown") return [];
     return showPending(condition.name, thing, statementFrom(found, found.severity ?? condition.severity));
   });

@@ -16,6 +16,7 @@ export function maySeeThing(
   reader: Identity,
   thing: { readonly noun: string; readonly id: string } | null,
 ): boolean {
+  if (world.confinement !== undefined) return thing !== null && world.confinement.owns(thing.noun, thing.id);
   if (tenantOf(reader) === undefined) return true;
   if (thing === null) return false;
   const { noun, id } = thing;

@@ -85,7 +85,9 @@ export class TenantOverviewBuilder {
       ],
       alerts: countAlerts(firing),
     });
-    return verdict.status === "healthy" ? { ...verdict, headline: `tenant ${tenantOf(this.#reader)} has no alert` } : verdict;
+    const tenant = tenantOf(this.#reader);
+    const headline = tenant === undefined ? "your applications have no alert" : `tenant ${tenant} has no alert`;
+    return verdict.status === "healthy" ? { ...verdict, headline } : verdict;
   }
 }
 

@@ -1,6 +1,6 @@
 /** What the rules of `aether why` are given, what they give back, and the pieces of which they build it. */
 import type { Identity } from "../../kernel/event.ts";
-import { sees, tenantOf } from "../../kernel/tenancy.ts";
+import { isConfined, sees } from "../../kernel/tenancy.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { World } from "../../kernel/world.ts";
 import { GitCommitApplied, GitSourceRemoved, GitSourceRestored, GitSourceSet } from "../../sources/git-source/events.ts";
@@ -158,7 +158,8 @@ function describePush(
 /** A command that changes the cluster would not last against the source. */
 export const isFromGit = ({ links }: Explanation): boolean => links.at(-1)?.thing.startsWith("git-source/") === true;
 
-export const isTenant = ({ caller }: Inquiry): boolean => tenantOf(caller) !== undefined;
+/** Somebody who has access to some applications learns no more of the cluster than a tenant's people. */
+export const isTenant = ({ world, caller }: Inquiry): boolean => isConfined(world, caller);
 
 export const askOperator = "ask an operator of the cluster";
 

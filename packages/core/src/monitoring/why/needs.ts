@@ -60,7 +60,8 @@ export function explainOutage(id: string, inquiry: Inquiry): Explanation | undef
   const thing = `app-service/${id}`;
   if (!isOwn(world, inquiry.caller, id)) {
     // A tenant's own instance would notice this much. It would not notice whether another tenant has such a service.
-    const answers = activePlacementsOf(world, id).some((placement) => isReady(world, placement));
+    const whole = world.confinement?.whole ?? world;
+    const answers = activePlacementsOf(whole, id).some((placement) => isReady(whole, placement));
     return answers ? undefined : fault(link(thing, `${id} does not answer, or does not exist`), askOperator);
   }
   if (world.get(services, id) === undefined && world.get(workloads, id) === undefined)

@@ -289,6 +289,7 @@ export function explainLostRoute(host: string, inquiry: Inquiry): Explanation | 
   const [last] = history.of(hostTopic(host), ServiceReleased);
   if (last === undefined || !sees(caller, last.event.release.spec.tenant)) return undefined;
   const { id } = last.event;
+  if (world.confinement?.owns(services.name, id) === false) return undefined;
   const symptom = link(`routing/${id}`, `${host} has no route`);
   const requests = history.of(workTopic(id), DeploymentRequested);
   // A deployment that has failed was never released. Without a release or a removal, the newest deployment is still under way.

@@ -49,7 +49,8 @@ export const workloadsOf = (world: World, id: string) =>
 export const activePlacementsOf = (world: World, id: string): readonly Placement[] =>
   workloadsOf(world, id).flatMap((workload) => world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row)));
 
-export const isOwn = (world: World, reader: Reader, id: string): boolean => sees(reader, findOwner(world, id)?.tenant);
+export const isOwn = (world: World, reader: Reader, id: string): boolean =>
+  world.confinement?.owns("app-service", id) ?? sees(reader, findOwner(world, id)?.tenant);
 
 /** A tenant's people also know the services that are shared with them. */
 export const isKnownTo = (world: World, reader: Reader, id: string): boolean =>

@@ -20,11 +20,7 @@ import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { hasStakes } from "../../storage/consent/shapes.ts";
-import { ArtifactTagged } from "../../workloads/artifact/events.ts";
-import { shortDigest } from "../../workloads/artifact/names.ts";
-import { SecretSet } from "../../workloads/secret/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
-import { inTenant } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "../object/kind.ts";
 import { inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
@@ -38,6 +34,8 @@ import { attemptDrift, attemptOwning } from "./owner-step.ts";
 import { withChangedSpecs, type Plan } from "./shapes.ts";
 import { asNamedNow, renamedTwiceRefusal } from "../object/renames.ts";
 import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.ts";
+import { assumeSet, assumeUploaded } from "../object/assumed.ts";
+import { planRefusal } from "../scope/command-decisions.ts";
 
 export interface PlanRequest extends ApplyRequest {
   readonly rollOut?: boolean;
@@ -60,7 +58,11 @@ const faultsMax = 100;
 const passesMax = 3;
 
 export function planObjects(registry: Registry, world: World, request: PlanRequest, context: DecideContext): Planned | Rejection {
-  const refusal = actorRefusal(world, context) ?? validateRequest(world, request) ?? renamedTwiceRefusal(request.objects);
+  const refusal =
+    actorRefusal(world, context) ??
+    planRefusal(world, context.actor, request) ??
+    validateRequest(world, request) ??
+    renamedTwiceRefusal(request.objects);
   if (refusal !== null) return refusal;
   const attempt = new Attempt(registry, world, context);
   attempt.draft.apply((request.uploads ?? []).map((digest) => assumeUploaded(digest, context)));
@@ -126,20 +128,6 @@ function validateRequest(world: World, { objects, owner, prune, onDrift, takeOve
     return reject("invalid", "beyond the objects for machines, --prune removes only what an owner has", "add --owner NAME");
   return null;
 }
-
-export const assumeUploaded = (digest: string, { actor, at }: DecideContext): DomainEvent =>
-  ArtifactTagged.of(digest, {
-    name: qualified("upload", tenantOf(actor)),
-    version: shortDigest(digest),
-    file: "upload",
-    temporary: true,
-    uploaded: at,
-    by: actor.name,
-    bytes: 1,
-  });
-
-const assumeSet = (name: string, { actor }: DecideContext): DomainEvent =>
-  SecretSet.of(inTenant(name, tenantOf(actor)), { sealed: { keyId: "0".repeat(16), data: "0".repeat(40) } });
 
 /** Whether the caller may name the object at all. One without a spec issues no command, so it is checked here what that would check. */
 function admit(attempt: Attempt, object: DeclaredObject): boolean {

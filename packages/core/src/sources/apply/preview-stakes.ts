@@ -14,7 +14,7 @@ import type { Stakes } from "../../storage/consent/shapes.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { Attempt } from "./attempt.ts";
-import { assumeUploaded } from "./plan.ts";
+import { assumeUploaded } from "../object/assumed.ts";
 import { findStakesOfCommand } from "../data-guard/guard.ts";
 
 /** A viewer may ask too, and must not learn from the refusals of other commands what it cannot read. */

@@ -114,6 +114,7 @@ export const kindNamed = (name: string): ObjectKind | undefined => objectKinds.f
 
 /** The object's spec. To a tenant's people, what is not their tenant's does not exist. */
 export function readVisible(world: World, caller: Pick<Identity, "name">, { kind, name }: Named): unknown {
+  if (world.confinement !== undefined && kind !== applicationKind.kind) return undefined;
   const found = kindNamed(kind);
   const spec = found?.read(world, name);
   return spec !== undefined && sees(caller, found?.tenantOf?.(spec)) ? spec : undefined;

@@ -14,6 +14,7 @@ import type { LogSources } from "../logs/shapes.ts";
 import { listApplicationNames, listOwnerNames, listRenamedFrom } from "../names/application-names.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { supports } from "../../cluster/cluster/state.ts";
+import { worldFor } from "../scope/confined-world.ts";
 
 type Caller = Pick<Identity, "name">;
 
@@ -23,7 +24,8 @@ export interface LogTarget extends Omit<LogSources, "nodes" | "isComplete"> {
 }
 
 /** A name that the cluster no longer knows may have been any of these. */
-export function findLogTarget(world: World, caller: Caller, name: string, onlyApplication: boolean): LogTarget {
+export function findLogTarget(whole: World, caller: Caller, name: string, onlyApplication: boolean): LogTarget {
+  const world = worldFor(whole, caller);
   const visibleWorkloads = (id: string) =>
     [world.get(workloads, id) ?? [], world.by(workloads, "service", id)]
       .flat()
@@ -38,15 +40,21 @@ export function findLogTarget(world: World, caller: Caller, name: string, onlyAp
   const isToRun = own.some(({ row }) => row.wanted === "running" && (row.outcome === null || row.nextRunAt !== null));
   const tenant = tenantOf(caller);
   const ofTenant = tenant !== undefined && { tenant, tenantSetAtMs: world.get(tenants, tenant)?.at ?? Number.MAX_SAFE_INTEGER };
-  const ofOwner = isApplication ? selectApplication(world, name, parts.length > 0) : selectOwner(world, own[0]?.row.spec);
+  const ofOwner = isApplication ? selectApplication(whole, name, parts.length > 0) : selectOwner(world, own[0]?.row.spec);
+  const exists = isOne || parts.length > 0;
+  const selector = { ...ofTenant, ...(!isOne && { application: name }), names, placements: [], ...ofOwner };
   return {
     isApplication,
-    exists: isOne || parts.length > 0,
+    exists,
     isOver: !isToRun && known.every(({ row }) => row.ended !== null),
-    selector: { ...ofTenant, ...(!isOne && { application: name }), names, placements: [], ...ofOwner },
+    selector: world.confinement === undefined ? selector : confineSelector(selector, exists),
     placements: known,
   };
 }
+
+/** Nodes keep logs by name. To somebody with a scope, an unknown name may be another application's, and so selects nothing. */
+const confineSelector = (selector: LogSelector, exists: boolean): LogSelector =>
+  exists ? { ...selector, needsOwner: true } : { names: [], placements: [] };
 
 function selectOwner(world: World, spec: WorkloadSpec | undefined): Pick<LogSelector, "owners"> {
   const owners = spec && listOwnerNames(world, spec);

@@ -26,6 +26,8 @@ export interface LogSelector {
   readonly names: readonly string[];
   /** The names that their application has and had, or "" for none. A log with another is of an id's earlier holder. Level 8. */
   readonly owners?: readonly string[];
+  /** Of a caller with a scope: a log of a tenant, or without an application, is not selected by its name. Level 8. */
+  readonly needsOwner?: true;
   /** The ids of services and jobs that were in `application` until theirs was renamed. Level 8. */
   readonly renamed?: readonly string[];
   /** Those that the member knows to be meant. Their logs may have no labels. */
@@ -37,6 +39,7 @@ export function selectsLog(selector: LogSelector, log: { placement: string; labe
   const { tenant, application, scope, workload } = log.labels;
   if (selector.placements.includes(log.placement)) return true;
   if (selector.renamed?.includes(scope) === true) return false;
+  if (selector.needsOwner === true && (application === null || tenant !== null)) return false;
   // An instance that started below level 7 has labels without its application.
   if (application !== null && selector.owners?.includes(application) === false) return false;
   if (selector.tenant !== undefined && selector.tenant !== tenant) return false;

@@ -17,6 +17,10 @@ export const loginPath = (host: string, tenant: string | null | undefined): stri
 export const registryOf = (image: Template["image"]): string | undefined =>
   image !== undefined && "reference" in image ? image.reference.split("/")[0] : undefined;
 
+/** "host/repository". Undefined for an archive. */
+export const repositoryOf = (image: Template["image"]): string | undefined =>
+  image !== undefined && "reference" in image ? image.reference.replace(/@.*/s, "") : undefined;
+
 /** The login with which nodes pull the image, as a list of at most one. A tenant never gets the cluster's. */
 export function loginPathsOf(image: Template["image"], tenant: string | null | undefined): readonly string[] {
   const host = registryOf(image);

@@ -58,7 +58,7 @@ export function routeGrantRefusal(
 }
 
 export const isHostGranted = (world: World, tenant: string, host: string): boolean =>
-  world.get(tenants, tenant)?.row.policy?.hosts?.some((grant) => covers(grant, host)) === true;
+  world.get(tenants, tenant)?.row.policy?.hosts?.some((grant) => coversHost(grant, host)) === true;
 
 /** What the tenant has, and could not get again once it has given it up. */
 export function findUngrantedClaims(world: World, tenant: string): readonly string[] {
@@ -77,7 +77,7 @@ export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejecti
   const { hosts = [], ports = [] } = tenant.policy ?? {};
   const others = [...world.all(tenants)].filter((other) => other.id !== id).toSorted((a, b) => (a.id < b.id ? -1 : 1));
   for (const { id: other, row } of others) {
-    const host = row.policy?.hosts?.find((theirs) => hosts.some((own) => covers(own, theirs) || covers(theirs, own)));
+    const host = row.policy?.hosts?.find((theirs) => hosts.some((own) => coversHost(own, theirs) || coversHost(theirs, own)));
     const range = row.policy?.ports?.find((theirs) => ports.some(({ from, to }) => from <= theirs.to && theirs.from <= to));
     const what = host ?? (range && `the ports ${portRangeText(range)}`);
     if (what !== undefined) return reject("conflict", `tenant ${other} has ${what}`, `see: aether tenant show ${other}`);
@@ -101,7 +101,7 @@ function refusal(world: World, tenant: string, claims: readonly Claim[], held: r
 const isInForce = (world: World): boolean => supports(world, "tenantGrants");
 
 /** Unlike a route's, a grant's star stands for any number of labels. */
-const covers = (grant: string, host: string): boolean =>
+export const coversHost = (grant: string, host: string): boolean =>
   grant.startsWith("*.") ? host.endsWith(grant.slice(1)) : grant === host;
 
 const routesOf = (world: World, tenant: string): readonly Route[] =>
@@ -119,7 +119,7 @@ const portClaim = (text: string, port: number): Claim => ({
 /** No tenant gets a route without a host, and routing says so itself. */
 function claimsOfRoute(route: Route): readonly Claim[] {
   if (!("host" in route)) return [portClaim(`the route's port ${route.port}`, route.port)];
-  const isGranted = ({ hosts = [] }: Grants): boolean => hosts.some((grant) => covers(grant, route.host));
+  const isGranted = ({ hosts = [] }: Grants): boolean => hosts.some((grant) => coversHost(grant, route.host));
   return route.host === "*" ? [] : [{ text: `the host ${route.host}`, flag: "--hosts", isGranted }];
 }
 

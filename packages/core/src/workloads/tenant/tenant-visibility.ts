@@ -31,6 +31,7 @@ export const findOwningWorkload = (world: World, caller: Identity, noun: string,
 
 /** The log index from which the thing's events are the caller's. A standalone volume is no part of a workload of its name. */
 export function ownedSince(world: World, caller: Identity, noun: string, id: string): number | undefined {
+  if (world.confinement?.owns(noun, id) === false) return undefined;
   const volume = findVolumeId(noun, id);
   const row = volume === undefined ? undefined : world.get(volumes, volume)?.row;
   // Nor is an application's volume.

@@ -8,6 +8,8 @@ import type { OperatorRow } from "@aether/core/internal/identity/operator/state"
 import { accessRefusal, allOperators } from "@aether/core/internal/cluster/cluster/access";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
+import { pickRights, type Rights } from "@aether/core/internal/identity/scope/patterns";
+import { rightsOf } from "@aether/core/internal/identity/scope/rights";
 
 /** Connections are checked this long after a logout, so that the person gets the answer before their connection is closed. */
 const logoutMs = 200;
@@ -42,6 +44,12 @@ export class Revocations {
     if (isScoped === true && issue > (this.#rows.get(name)?.issue ?? 0))
       return reject("not_ready", `this member does not know the access of ${name} yet`, "ask again, or ask another member");
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;
+  }
+
+  /** Of somebody whom `refusalOf` has accepted. */
+  rightsOf({ name, role }: Identity): Rights {
+    if (!isPersonRole(role) || this.#world === null) return {};
+    return loginIdOf(name) === undefined ? pickRights(this.#rows.get(name) ?? {}) : rightsOf(this.#world, name);
   }
 
   /** For a command that another member forwards, which names a person and no certificate. */

@@ -4,6 +4,7 @@ import type { Route, RouteContext } from "@aether/core/internal/kernel/route";
 import { readPoint, submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { handle, handleLong, isRefusal, type DecodedRequest, type Handler } from "./handler.ts";
 import { listTables } from "./lists.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface WorldParts extends OperationDeps {
   readonly cluster: { readonly name: string };
@@ -16,7 +17,11 @@ export const declaredHandlers = (routes: readonly Route[]): Handler<WorldParts>[
     const handlers: Handler<WorldParts>[] = [];
     if (read !== undefined) {
       handlers.push(
-        handle(route, async (d, request) => (await barrier(d, request)) ?? read(d.store.world, inContext(d, request))),
+        handle(
+          route,
+          async (d, request) =>
+            (await barrier(d, request)) ?? read(worldFor(d.store.world, request.caller), inContext(d, request)),
+        ),
       );
     }
     if (list !== undefined) {
@@ -34,7 +39,7 @@ async function submit(
   request: DecodedRequest,
 ): Promise<unknown> {
   const refusal = route.readFirst === true ? await barrier(d, request) : null;
-  const command = refusal ?? commandOf(d.store.world, inContext(d, request));
+  const command = refusal ?? commandOf(worldFor(d.store.world, request.caller), inContext(d, request));
   // Tests for `type`, because a command from outside may have any field, even `rejected`.
   if (!("type" in command)) return command;
   const written = await submitCommand(d, request, command);

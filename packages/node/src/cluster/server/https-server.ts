@@ -17,6 +17,8 @@ import { authorize, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
 import { plainAddress } from "../../base/http/plain-address.ts";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
+import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import { scopedRouteRefusal } from "./scoped-routes.ts";
 
 export interface HttpsServerOptions {
   readonly host: string;
@@ -25,6 +27,8 @@ export interface HttpsServerOptions {
   readonly tls: TlsMaterial;
   /** Why a certificate of this cluster is refused all the same, or null. Default: none is. */
   readonly refusalOf?: (who: PeerIdentity) => Rejection | null;
+  /** Default: nobody has a scope. */
+  readonly rightsOf?: (who: Identity) => Rights;
   readonly clusterId: string;
   /** Default: as many as the process's open files allow. */
   readonly connections?: Connections;
@@ -147,7 +151,7 @@ function admit(
     return refuse(reject("overloaded", message, "ask another member, or close connections that are not needed"));
   }
   const { name, role } = identityOf(req.socket);
-  const call = admitCaller(req, { name, role }, o.onRefused);
+  const call = admitCaller(req, { name, role }, o.onRefused, o.rightsOf?.({ name, role }));
   if ("rejected" in call) refuse(call, call.allow === undefined ? undefined : { allow: call.allow });
   else enter(call);
 }
@@ -157,12 +161,20 @@ export function admitCaller(
   req: IncomingMessage,
   caller: Identity,
   onRefused: HttpsServerOptions["onRefused"],
+  { scope }: Rights = {},
 ): Call | (Rejection & { readonly allow?: string }) {
   const url = parseUrl(req.url ?? "/");
   if (url === null) return reject("invalid", "the request's path is not a path", "");
   const method = req.method ?? "GET";
   const address = plainAddress(req.socket.remoteAddress);
   const verdict = authorize(caller.role, method, url.pathname, tenantOf(caller));
+  if (scope !== undefined && "route" in verdict) {
+    const refusal = scopedRouteRefusal(scope, verdict.route, url);
+    if (refusal !== null) {
+      onRefused(`${method} ${verdict.route.path}`, `${caller.role}:${caller.name}`, address);
+      return refusal;
+    }
+  }
   if (verdict.v === "open") return { caller, url, route: verdict.route, door: verdict.route, address };
   if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
   if (verdict.v === "noSuchMethod") {

@@ -3,7 +3,7 @@ import { auditLimitMax } from "@aether/core/internal/api/log-routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RouteList } from "@aether/core/internal/kernel/route";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { isConfined } from "@aether/core/internal/kernel/tenancy";
 import { tableName, byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { ownedSince, ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { hasEvidence, mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
@@ -14,6 +14,7 @@ import type { EventStore, IdRange, Listing } from "@aether/store/internal/types"
 import { entryBatches } from "../../base/http/entry-batches.ts";
 import { compacted, showEntry } from "../../base/http/events-feed.ts";
 import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";
+import { worldFor, confineRow } from "@aether/core/internal/workloads/scope/confined-world";
 
 /** Stands for `{...head, [name]: [...items], next}`. */
 export interface LongAnswer {
@@ -39,7 +40,7 @@ const openAttemptsMax = 5;
  * One page of a list, sorted by id and read at one index of the log. Each id in the list's tables gives an item, unless `show` leaves it
  * out. `next` is the id after which the next page begins.
  */
-export async function listTables<R extends { readonly query: Page & IdRange }>(
+export async function listTables<R extends { readonly query: Page & IdRange; readonly caller?: Identity }>(
   d: OperationDeps,
   { name, tables, show, idsOfFirst }: RouteList<R>,
   request: R,
@@ -50,14 +51,16 @@ export async function listTables<R extends { readonly query: Page & IdRange }>(
   const nouns = tables.map(tableName);
   const listings = idsOfFirst?.(request) === true ? lookUp(d.store, nouns, query) : await openAtOneIndex(d.store, nouns, query);
   if ("rejected" in listings) return listings;
+  const world = request.caller === undefined ? d.store.world : worldFor(d.store.world, request.caller);
   let next: string | undefined;
   function* page(all: readonly Listing[]): Generator {
     let count = 0;
     let last = "";
-    for (const [id, rows] of byId(all)) {
+    for (const [id, listed] of byId(all)) {
+      const rows = nouns.map((noun, place) => confineRow(world.confinement, noun, listed[place]));
       // `show` reads this id's rows through `get`. They come from the listings, because the live rows may change while the client reads.
       const get = ((table, wanted) => (wanted === id ? rows[nouns.indexOf(tableName(table))] : undefined)) as World["get"];
-      const item = show({ get }, id, request, d.store.world);
+      const item = rows.every((row) => row === undefined) ? undefined : show({ get }, id, request, world);
       if (item !== undefined) {
         if (count++ === query.limit) {
           next = last;
@@ -125,8 +128,10 @@ export async function listHistory(
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
   // A tenant's person sees only the tenant's volumes and things of its workloads, and only since they were created.
-  const since = caller === undefined || tenantOf(caller) === undefined ? 1 : ownedSince(d.store.world, caller, noun, id);
-  if (since === undefined) return reject("not_found", `your tenant has no ${noun} ${id}`, "see: aether workload list");
+  const world = caller === undefined ? d.store.world : worldFor(d.store.world, caller);
+  const since = caller !== undefined && isConfined(world, caller) ? ownedSince(world, caller, noun, id) : 1;
+  const holder = world.confinement === undefined ? "your tenant has" : "your applications have";
+  if (since === undefined) return reject("not_found", `${holder} no ${noun} ${id}`, "see: aether workload list");
   const index = d.store.applied;
   const first = d.store.stats().historyFirst;
   const range = {
@@ -143,10 +148,11 @@ export async function listHistory(
 }
 
 /** The entry with the events that the caller may see. Evidence, which is a host's logs in an operation's report, is only for operators. */
-export function entryFor(world: World, caller: Identity | undefined, entry: Parameters<typeof showEntry>[0]) {
-  const isConfined = caller !== undefined && tenantOf(caller) !== undefined;
+export function entryFor(whole: World, caller: Identity | undefined, entry: Parameters<typeof showEntry>[0]) {
+  const world = caller === undefined ? whole : worldFor(whole, caller);
+  const isFiltered = caller !== undefined && isConfined(world, caller);
   const { events } = caller === undefined || mayReadEvidence(caller) ? entry : withoutEvidence(entry);
-  return { ...showEntry(entry), events: isConfined ? ownEvents(world, caller, entry.index, events) : events };
+  return { ...showEntry(entry), events: isFiltered ? ownEvents(world, caller, entry.index, events) : events };
 }
 
 /** Raw entries and the chain digests around them, data in base64, so that a reader can prove the range alone. */

@@ -2,7 +2,6 @@
 import { feedRoutes, logRoutes } from "@aether/core/internal/api/log-routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
 import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import { mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
@@ -10,6 +9,8 @@ import type { OperationDeps } from "../gateway/operations.ts";
 import { feedsMax, followEvents, parseFeedQuery, sendEvents, type FeedQuery } from "../../base/http/events-feed.ts";
 import { handleLong, handleRaw, type Handler } from "./handler.ts";
 import { listAudit, listHistory } from "./lists.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 /** So that no tenant, nor all of them, takes every feed of a member. */
 const tenantFeedsMax = { each: 16, all: feedsMax - 64 };
@@ -24,7 +25,7 @@ export function logHandlers(): Handler<OperationDeps>[] {
       const query = parseFeedQuery(call.url.searchParams);
       if ("rejected" in query) return query;
       if (feeds >= feedsMax) return reject("too_many", `${feedsMax} feeds are open at this node`, "ask another node, or later");
-      const tenant = tenantOf(call.caller);
+      const tenant = shareKeyOf(store.world, call.caller);
       const refusal = tenant === undefined ? null : tenantRefusal(query, [...tenantFeeds.values()], tenant);
       if (refusal !== null) return refusal;
       feeds++;
@@ -45,12 +46,16 @@ export function logHandlers(): Handler<OperationDeps>[] {
 /** `open`: the tenant of each open feed. Reading the past would have a member walk the whole log for a few events, and `limit` count others'. */
 function tenantRefusal({ follow, from, limit, thing }: FeedQuery, open: readonly string[], tenant: string): Rejection | null {
   if (!follow || (from ?? limit ?? thing) !== null)
-    return reject("forbidden", "a tenant's people may only follow the log from now on", "see: aether workload history NAME");
+    return reject(
+      "forbidden",
+      `${tenant.startsWith("~") ? "you" : "a tenant's people"} may only follow the log from now on`,
+      "see: aether workload history NAME",
+    );
   const isFull = open.length >= tenantFeedsMax.all || open.filter((each) => each === tenant).length >= tenantFeedsMax.each;
   return isFull ? reject("too_many", "this node has no more feeds for your tenant", "close one, or ask another node") : null;
 }
 
 function ownEntry(world: World, caller: Identity, entry: RecordedEntry): RecordedEntry | undefined {
-  const events = ownEvents(world, caller, entry.index, entry.events);
+  const events = ownEvents(worldFor(world, caller), caller, entry.index, entry.events);
   return events.length === 0 ? undefined : { ...entry, events };
 }

@@ -14,6 +14,7 @@ import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { scalingServices } from "./controller.ts";
 import { historyKey } from "./history-store.ts";
 import type { ScalingService } from "./service.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 /** Handlers of the autoscaling routes. Only the leader samples the load, so other members ask it for the live figures. */
 
@@ -23,11 +24,11 @@ export const scalingHandlers: readonly Handler<ScalingService>[] = [
   handle(routes.get, async ({ parts, leader, askLeader }, { params: { name }, caller }) => {
     const at = await readPoint(parts, "linearizable");
     if (typeof at !== "number") return at;
-    const [only, ...others] = parts.store.world.by(services, "application", name);
+    const world = worldFor(parts.store.world, caller);
+    const [only, ...others] = world.by(services, "application", name);
     const service =
-      visibleService(parts.store.world, caller, name) ??
-      (only && others.length === 0 ? visibleService(parts.store.world, caller, only.id) : undefined);
-    if (service === undefined) return noService(parts.store.world, caller, name);
+      visibleService(world, caller, name) ?? (only && others.length === 0 ? visibleService(world, caller, only.id) : undefined);
+    if (service === undefined) return noService(world, caller, name);
     const { total, floor, scaled } = service.row;
     const policy = service.row.settings.scaling ?? null;
     const fromLeader = async () =>
@@ -38,7 +39,7 @@ export const scalingHandlers: readonly Handler<ScalingService>[] = [
   handle(routes.model, async ({ parts, readModel }, { params: { digest }, caller }) => {
     const at = await readPoint(parts, "linearizable");
     if (typeof at !== "number") return at;
-    if (tagsFor(caller, parts.store.world.get(artifacts, digest)?.row).length === 0) return noArtifact(digest);
+    if (tagsFor(caller, worldFor(parts.store.world, caller).get(artifacts, digest)?.row).length === 0) return noArtifact(digest);
     try {
       loadForecaster(await readModel(digest));
       return { fault: null };

@@ -59,9 +59,15 @@ const CertificateRequest = Schema.Struct({
   ]),
   role: Schema.optional(PersonRole),
   tenant: Schema.optional(text(64)),
+  application: Schema.optional(text(64)),
 });
 
-const PageProof = Schema.Struct({ code: text(8192), verifier: text(128), tenant: Schema.optional(text(64)) });
+const PageProof = Schema.Struct({
+  code: text(8192),
+  verifier: text(128),
+  tenant: Schema.optional(text(64)),
+  application: Schema.optional(text(64)),
+});
 
 export type LoginTerms = Pick<Session, "name" | "role" | "issue" | "until">;
 
@@ -118,11 +124,11 @@ export class LoginService {
 
   endOnPage(origin: string, body: unknown, address: string): Promise<LoginTerms | Rejection> {
     return this.#guarded(address, async () => {
-      const { code, verifier, tenant }: LoginProof = parse(PageProof, body);
+      const { code, verifier, tenant, application }: LoginProof = parse(PageProof, body);
       const [provider, discovery] = await this.#provider(true);
       const person = await authenticate(provider, discovery, { origin, verifier }, { code, verifier });
       if ("pending" in person) throw new LoginRefused("unauthenticated", "the provider has not finished the login");
-      return this.#record(provider, person, { tenant }, address);
+      return this.#record(provider, person, { tenant, application }, address);
     });
   }
 

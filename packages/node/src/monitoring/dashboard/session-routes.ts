@@ -16,6 +16,7 @@ import { purposeOf, purposes } from "@aether/core/internal/workloads/secret/name
 import { pathFor, secretRoutes } from "@aether/core/internal/workloads/secret/routes";
 import type { Call } from "../../cluster/server/https-server.ts";
 import { isOpenTo } from "../../cluster/server/route-policy.ts";
+import { scopedRoutes } from "../../cluster/server/scoped-routes.ts";
 
 /** The routes behind the page's buttons: their keys, by their group. */
 const buttons: Readonly<Record<string, readonly string[]>> = {
@@ -84,9 +85,9 @@ export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set([
 ]);
 
 /** What a session of this person may call, as "METHOD PATH". */
-export const listRoutes = (person: Identity): string[] =>
+export const listRoutes = (person: Identity, isScoped = false): string[] =>
   [...sessionRoutes]
-    .filter((route) => isOpenTo(route, person.role, tenantOf(person)))
+    .filter((route) => isOpenTo(route, person.role, tenantOf(person)) && (!isScoped || scopedRoutes.has(route)))
     .map(({ method, path }) => `${method} ${path}`);
 
 /** Refuses those requests of `sessionRoutes` that would send, replace or remove a secret that members use themselves. */

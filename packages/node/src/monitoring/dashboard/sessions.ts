@@ -20,6 +20,8 @@ import type { PersonRole } from "@aether/core/internal/kernel/person";
 import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { StrangerLimits } from "../../identity/login/limits.ts";
 import type { LoginTerms } from "../../identity/login/service.ts";
+import { outsideScope, rightsOf } from "@aether/core/internal/identity/scope/rights";
+import type { Rights } from "@aether/core/internal/identity/scope/patterns";
 
 /** What a certificate says of its holder. */
 export interface Person {
@@ -79,6 +81,8 @@ export class Sessions {
       return reject("forbidden", `${person.name} is a viewer, and cannot have the members open a port`, "leave out --direct");
     if (direct && tenantOf(person) !== undefined)
       return reject("forbidden", "a tenant's people cannot have the members open a port", "leave out --direct");
+    const { scope } = this.rightsOf(person.name);
+    if (direct && scope !== undefined) return { ...outsideScope(scope, "the members' ports"), hint: "leave out --direct" };
     if (!this.#limits.admits(person.name, performance.now()))
       return reject("too_many", "too many links were asked for", "wait a minute");
     const id = randomBytes(6).toString("hex");
@@ -109,6 +113,10 @@ export class Sessions {
   async signInAs({ until, ...person }: LoginTerms, from: string): Promise<Opened | Rejection> {
     const link = await this.createLink({ ...person, notAfter: until, ownLogin: true }, {});
     return "rejected" in link ? link : this.signIn(link.code, from);
+  }
+
+  rightsOf(name: string): Rights {
+    return rightsOf(this.#parts.store.world, name);
   }
 
   authenticate(token: string): Promise<Session | Rejection> {

@@ -146,7 +146,8 @@ export class Site {
     if (hasBrowserLeft) return;
     // The route policy is that of the API's own port. It refuses an unknown path or method, and a route that is closed to the person's role
     // or tenant. Only that last refusal goes to `onRefused`.
-    const call = admitCaller(req, { name: session.row.name, role: session.row.role }, this.#parts.onRefused);
+    const { name, role } = session.row;
+    const call = admitCaller(req, { name, role }, this.#parts.onRefused, this.#parts.sessions.rightsOf(name));
     if ("rejected" in call) return call;
     // A token is easier to steal than a certificate's key. So a session gets only a viewer's reads and the routes behind the page's buttons.
     // Any other route is forbidden even to an operator, and that refusal does not go to `onRefused`.
@@ -226,8 +227,18 @@ export class Site {
   /** `routes` tells the page what this session may call, and `origins` where to go on when this member dies. */
   #describeSession({ name, role, until }: DashboardRow, { origins }: Entry): SessionAnswer {
     const tenant = tenantOf({ name }) ?? null;
-    const routes = listRoutes({ name, role });
-    return { name, role, tenant, routes, expires: until, cluster: this.#parts.cluster, origins: origins() };
+    const { scope } = this.#parts.sessions.rightsOf(name);
+    const routes = listRoutes({ name, role }, scope !== undefined);
+    return {
+      name,
+      role,
+      tenant,
+      ...(scope && { applications: scope.applications }),
+      routes,
+      expires: until,
+      cluster: this.#parts.cluster,
+      origins: origins(),
+    };
   }
 
   /** Any method other than GET and HEAD is answered as if the file did not exist. */

@@ -1,7 +1,6 @@
 /** Handlers of the overview, its stream, and the search in the log. */
 import type { ServerResponse } from "node:http";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import { overviewRoutes } from "@aether/core/internal/monitoring/overview/routes";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
@@ -15,6 +14,7 @@ import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/
 import { liveLimits, type LiveOverview } from "./live.ts";
 import { newestEntries, searchLog } from "./search.ts";
 import type { TenantOverviews } from "./tenant-overviews.ts";
+import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 export interface OverviewHandlerParts extends OperationDeps {
   readonly overview: LiveOverview;
@@ -44,7 +44,7 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
     }),
     handle(routes.moments, ({ past }, { query }) => past.moments(query)),
     handle(routes.search, async ({ store, registry }, { query, caller }) => {
-      const tenant = tenantOf(caller);
+      const tenant = shareKeyOf(store.world, caller);
       if (tenant !== undefined) {
         const release = tenantsSearches.take(tenant);
         return "rejected" in release ? release : searchLog(store, registry, query, caller).finally(release);
@@ -57,8 +57,8 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
 }
 
 function overviewFor(d: OverviewHandlerParts, { res, call }: RawRequest): LiveOverview | Rejection {
-  const tenant = tenantOf(call.caller);
-  return tenant === undefined ? d.overview : d.tenantOverviews.openFor(tenant, res);
+  const tenant = shareKeyOf(d.store.world, call.caller);
+  return tenant === undefined ? d.overview : d.tenantOverviews.openFor(tenant, res, call.caller.name);
 }
 
 function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchParams): Rejection | void {

@@ -17,6 +17,7 @@ import { nounsOfTenants, TenantOverviewBuilder } from "@aether/core/internal/mon
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { newestEntries, type LogSource } from "./search.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface LiveParts {
   readonly store: LogSource & Pick<EventStore, "onApplied">;
@@ -119,7 +120,10 @@ export class LiveOverview {
       clearInterval(timer);
     };
     this.#run = {
-      view: reader === undefined ? new OverviewBuilder(store.world) : new TenantOverviewBuilder(store.world, reader),
+      view:
+        reader === undefined
+          ? new OverviewBuilder(store.world)
+          : new TenantOverviewBuilder(worldFor(store.world, reader), reader),
       stop,
     };
     return this.#run.view;

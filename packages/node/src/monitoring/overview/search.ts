@@ -1,7 +1,7 @@
 /** Reads the log backwards, a bounded part at a time. */
 import { isCovered } from "@aether/core/internal/monitoring/alert/state";
 import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { isConfined } from "@aether/core/internal/kernel/tenancy";
 import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
@@ -9,6 +9,7 @@ import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overvie
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { firstAfter } from "../history/times.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export type LogSource = Pick<EventStore, "applied" | "entries" | "stats" | "world">;
 
@@ -59,8 +60,10 @@ export async function newestEntries(
 }
 
 /** For a tenant's people the filter gets only their events, so that no search for words can probe those of others. */
-function confined({ world }: LogSource, reader: Identity | undefined, filter: Filter): Filter {
-  if (reader === undefined || tenantOf(reader) === undefined) return filter;
+function confined(store: LogSource, reader: Identity | undefined, filter: Filter): Filter {
+  if (reader === undefined) return filter;
+  const world = worldFor(store.world, reader);
+  if (!isConfined(world, reader)) return filter;
   return (entry) => {
     const events = ownEvents(world, reader, entry.index, entry.events);
     return events.length === 0 ? null : filter({ ...entry, events });

@@ -1,4 +1,4 @@
-/** One live overview for each tenant that has a reader at this member. */
+/** One live overview for each tenant, and each person with a scope, that has a reader at this member. */
 import type { Writable } from "node:stream";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
@@ -14,11 +14,10 @@ export class TenantOverviews {
   }
 
   /** The overview goes with its last reader, so that nothing of it reaches a later tenant of the same name. */
-  openFor(tenant: string, reader: Writable): LiveOverview | Rejection {
+  openFor(tenant: string, reader: Writable, name = `@${tenant}`): LiveOverview | Rejection {
     const refusal = this.#readers.takeUntilClose(tenant, reader);
     if (refusal !== null) return refusal;
-    const overview =
-      this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#parts, reader: { name: `@${tenant}`, role: "viewer" } });
+    const overview = this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#parts, reader: { name, role: "viewer" } });
     this.#overviews.set(tenant, overview);
     reader.once("close", () => {
       if (this.#readers.count(tenant) > 0) return;

@@ -26,6 +26,7 @@ import { Collector, type CollectorPorts } from "./collector.ts";
 import { History } from "./history.ts";
 import { TrafficHistory } from "./traffic-history.ts";
 import { usageSeriesHandlers, type UsageParts } from "./usage-handlers.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest">, Pick<UsageParts, "ask"> {
   readonly dataDir: string;
@@ -107,7 +108,7 @@ export class TelemetryService {
 
   /** A member that has restarted has the time before from the others. */
   async traffic(name: string, { lastMs = 3_600_000, own }: SeriesQuery, caller: Identity): Promise<TrafficSeries | Rejection> {
-    const { world } = this.#parts.store;
+    const world = worldFor(this.#parts.store.world, caller);
     if (visibleService(world, caller, name) === undefined) return noService(world, caller, name);
     const series = this.ownTraffic(name, lastMs);
     if (own === "true" || !series.requests.slice(0, -1).includes(null)) return series;

@@ -17,6 +17,7 @@ import {
 import { readTurns } from "@aether/store/internal/turns";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface UsageParts {
   readonly world: World;
@@ -31,7 +32,7 @@ const namedPerNode = 3;
 
 export const usageSeriesHandlers: readonly Handler<UsageParts>[] = [
   handle(telemetryRoutes.routes.instances, async ({ world, ask, now }, { params: { name }, query, caller }) => {
-    if (visibleWorkload(world, caller, name) === undefined) return noWorkload(name);
+    if (visibleWorkload(worldFor(world, caller), caller, name) === undefined) return noWorkload(name);
     const ids = [...new Set(query.placements.split(","))];
     const { lastMs = 3_600_000 } = query;
     if (ids.length > seriesPerQuestion)

@@ -8,6 +8,7 @@ import type { Why } from "@aether/core/internal/monitoring/why/shapes";
 import { toKeptCause } from "@aether/core/internal/monitoring/why/kept-cause";
 import { registry } from "@aether/core/internal/registry";
 import { readBack, type LogSource } from "./read-back.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 /** Most answers need one or two. What a chain asks for after the last one stays without its entries. */
 const passesMax = 4;
@@ -19,7 +20,7 @@ export async function answerWhy(store: LogSource, asked: Asked): Promise<Why | R
   const history = new History();
   for (let passes = 0; ; passes++) {
     const index = store.applied;
-    const answer = explain({ ...asked, world: store.world, history, conditions, index });
+    const answer = explain({ ...asked, world: worldFor(store.world, asked.caller), history, conditions, index });
     const visit = passes < passesMax ? history.beginPass() : undefined;
     if (visit === undefined) return answer;
     const stoppedAt = await readBack(store, { newest: index, oldest: 1 }, visit);

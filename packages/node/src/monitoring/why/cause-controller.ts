@@ -53,7 +53,8 @@ export const causeController = (store: LogSource, trafficOf: Question["trafficOf
 /** A tenant's people read the cause of their own findings, so it must hold only what they may know. */
 function readerOf(alert: Alert, world: World): Identity {
   const { thing } = showFinding(alert);
-  const viewerOf = (tenant?: string): Identity => ({ name: qualified("why", tenant), role: "viewer" });
+  // No person's name has a colon, so this reader has nobody's scope.
+  const viewerOf = (tenant?: string): Identity => ({ name: qualified("aether:why", tenant), role: "viewer" });
   return (
     Array.from(world.all(tenants), ({ id }) => viewerOf(id)).find((viewer) => maySeeThing(world, viewer, thing)) ?? viewerOf()
   );

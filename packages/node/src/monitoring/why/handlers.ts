@@ -1,7 +1,6 @@
 /** Handlers of `aether why` and `aether diff --from`. Their code is loaded at the first request. */
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { whyRoutes } from "@aether/core/internal/monitoring/why/routes";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";
@@ -9,6 +8,7 @@ import type { WorldParts } from "../../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { Past } from "../history/past.ts";
 import type { TelemetryService } from "../telemetry/service.ts";
+import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 interface WhyParts extends WorldParts {
   readonly past: Past;
@@ -22,8 +22,7 @@ export function whyHandlers(): Handler<WhyParts>[] {
   const ofTenants = new TenantShares("explanations", { each: 2, all: requestsMax });
   let running = 0;
 
-  const takeTurn = (caller: Identity): (() => void) | Rejection => {
-    const tenant = tenantOf(caller);
+  const takeTurn = (tenant: string | undefined): (() => void) | Rejection => {
     if (tenant !== undefined) return ofTenants.take(tenant);
     if (running >= requestsMax)
       return reject("too_many", `${requestsMax} explanations are being made at this member`, "try again");
@@ -33,7 +32,7 @@ export function whyHandlers(): Handler<WhyParts>[] {
 
   async function inTurn<A>(parts: WhyParts, caller: Identity, isStale: boolean, work: () => Promise<A>): Promise<A | Rejection> {
     const index = await readPoint(parts, isStale ? "stale" : "linearizable");
-    const release = typeof index === "number" ? takeTurn(caller) : index;
+    const release = typeof index === "number" ? takeTurn(shareKeyOf(parts.store.world, caller)) : index;
     return "rejected" in release ? release : work().finally(release);
   }
 

@@ -12,6 +12,7 @@ import type { ArtifactService } from "./service.ts";
 import { advanceUpload, appendPart } from "./upload.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/server/handler.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 const { routes } = artifactRoutes;
 const decodeQuery = Schema.decodeUnknownOption(Schema.Struct(partQuery));
@@ -27,7 +28,7 @@ export const artifactHandlers: readonly Handler<ArtifactService>[] = [
   handleRaw(routes.append, receivePart),
   downloadHandler,
   handle(routes.copies, async (service, { params: { digest }, caller }) => {
-    const row = service.parts.store.world.get(artifacts, digest)?.row;
+    const row = worldFor(service.parts.store.world, caller).get(artifacts, digest)?.row;
     return row === undefined || tagsFor(caller, row).length === 0
       ? noArtifact(digest)
       : { copies: await service.holdEverywhere(digest, row.bytes) };

@@ -19,6 +19,10 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { DigestMismatch, NoRoom } from "../../agent/workloads/artifacts/folder.ts";
 import { readPoint, submitAsMember } from "../../cluster/gateway/operations.ts";
 import type { ArtifactService } from "./service.ts";
+import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
+import type { AccessScope } from "@aether/core/internal/identity/scope/patterns";
+import { ownsArtifactName, uploadNameOf } from "@aether/core/internal/workloads/scope/ownership";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 
 /** Takes an upload as far as it can go now. */
 export async function advanceUpload(
@@ -32,7 +36,10 @@ export async function advanceUpload(
   const tenant = tenantOf(caller);
   if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
     return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
-  const request = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
+  const scope = scopeOfCaller(parts.store.world, caller);
+  const named = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
+  const request = scope === undefined ? named : withinScope(scope, digest, named);
+  if ("rejected" in request) return request;
   const at = await readPoint(parts, "linearizable");
   const refusal = typeof at === "number" ? uploadRefusal(parts.store.world, digest, request) : at;
   if (refusal !== null) return refusal;
@@ -46,9 +53,10 @@ export async function advanceUpload(
     if ((await folder.sizeOf(digest)) !== bytes)
       return reject("invalid", `the content of this digest does not have ${bytes} bytes`);
     // The bytes may be here from somebody else's upload. So a tenant must prove that it has the content, and does not merely know the
-    // digest.
-    if (tenant !== undefined) {
-      const expected = await service.proofOf(digest, tenant);
+    // digest. So must somebody with a scope.
+    const prover = scope === undefined ? tenant : caller.name;
+    if (prover !== undefined) {
+      const expected = await service.proofOf(digest, prover);
       if (expected === undefined) return { state: "copying", received: bytes, copies: [] };
       if (proof !== expected)
         return reject("forbidden", "the proof does not match the content", "aether artifact upload FILE sends it");
@@ -57,6 +65,12 @@ export async function advanceUpload(
     return diskRefusal(parts.node, error);
   }
   return record(service, digest, request, caller);
+}
+
+function withinScope(scope: AccessScope, digest: string, { bytes, tag }: UploadRequest): UploadRequest | Rejection {
+  if (tag?.temporary === true) return { bytes, tag: { ...tag, name: uploadNameOf(scope), version: shortDigest(digest) } };
+  if (tag !== undefined && ownsArtifactName(scope, tag.name)) return { bytes, tag };
+  return reject("forbidden", "you may upload only under the name of one of your applications", "add --name APPLICATION");
 }
 
 /** Takes the part if it is the next one. Either way the answer says where to go on. */

@@ -28,6 +28,7 @@ import type { Consistency } from "../../cluster/gateway/operations.ts";
 import type { ClientTlsOptions } from "../../base/pki/tls.ts";
 import { AccessLog, type AccessLogParts } from "./access-log.ts";
 import { splice } from "./splice.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface StreamServiceParts extends AccessLogParts {
   readonly store: EventStore;
@@ -149,7 +150,7 @@ export class StreamService {
   }
 
   #targetOf(name: string, workload: string, request: InstanceRequest): AtRest | { readonly node: string } | Rejection {
-    const { world } = this.#parts.store;
+    const world = worldFor(this.#parts.store.world, { name });
     if (request.t === "backup") return locateBackupReader(world, { name }, workload, request);
     if ((request.t === "download" || request.t === "upload") && request.atRest === true)
       return locateAtRest(world, { name }, workload, request);

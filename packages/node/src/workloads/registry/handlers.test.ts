@@ -6,6 +6,7 @@ import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import { expect, it } from "vitest";
 import { imageHandlers } from "./handlers.ts";
+import { blueprint, ci, ScopeBench } from "@aether/core/internal/sources/scope/testing/scope-bench";
 
 const tina: Identity = { name: "tina@shop", role: "operator" };
 const letThrough = { message: expect.stringContaining("is not of the form USER:PASSWORD") };
@@ -41,4 +42,23 @@ it("a member asks for a tenant only where an operator of the cluster has stored 
   expect(await ask("images.invalid", operator)).toMatchObject(letThrough);
   storeLogin("images.invalid", operator);
   expect(await ask("images.invalid", tina)).toMatchObject(letThrough);
+});
+
+it("a viewer and somebody with a scope read the settings only of private images that they see running", async () => {
+  const bench = new ScopeBench();
+  bench.setSecret("registries/images.invalid");
+  bench.run({ ...blueprint("shop"), ...blueprint("bank") });
+  const parts = {
+    store: bench,
+    gateway: { barrier: async () => 1 },
+    secrets: { forAgent: async () => [{ value: btoa("malformed") }] },
+  };
+  const ask = (caller: Identity, name: string) =>
+    imageHandlers[1]?.serve(parts as never, { caller, query: { image: `images.invalid/${name}:2` } } as never);
+  const viewer: Identity = { name: "auditor", role: "viewer" };
+  expect(await ask(viewer, "bank")).toMatchObject(letThrough);
+  expect(await ask(viewer, "unused")).toMatchObject({ reason: "forbidden" });
+  expect(await ask(operator, "unused")).toMatchObject(letThrough);
+  expect(await ask(ci, "shop")).toMatchObject(letThrough);
+  expect(await ask(ci, "bank")).toMatchObject({ reason: "forbidden" });
 });

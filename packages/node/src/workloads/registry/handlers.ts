@@ -4,14 +4,19 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
 import { imageRoutes } from "@aether/core/internal/workloads/secret/image-routes";
-import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
-import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { loginPath, repositoryOf } from "@aether/core/internal/workloads/secret/registry-login";
+import { secrets, sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { readPoint, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { MemberSecrets } from "../secrets/service.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { dockerHub, parseImageName } from "./reference.ts";
 import { readImageSettings, readLogin, resolveImage } from "./resolve.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
+import { grantsSecret } from "@aether/core/internal/workloads/scope/ownership";
+import { storeFor } from "@aether/core/internal/workloads/secret-store/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 
 const resolveMs = 20_000;
 const reasons = { usage: "invalid", notFound: "not_found", failed: "conflict" } as const;
@@ -25,9 +30,13 @@ export const imageHandlers: readonly Handler<Deps>[] = [
     })),
   ),
   handle(imageRoutes.routes.settings, (d, { caller, query }) =>
-    askRegistry(d, caller, query, async (tenant, signal) => ({
-      settings: await readImageSettings(d.secrets, query.image, tenant, signal),
-    })),
+    askRegistry(
+      d,
+      caller,
+      query,
+      async (tenant, signal) => ({ settings: await readImageSettings(d.secrets, query.image, tenant, signal) }),
+      viewerRefusal,
+    ),
   ),
 ];
 
@@ -36,13 +45,18 @@ async function askRegistry<Answer>(
   caller: Parameters<typeof tenantRefusal>[1],
   query: { readonly image: string; readonly tenant?: string },
   ask: (tenant: string | undefined, signal: AbortSignal) => Promise<Answer>,
+  furtherRefusal?: typeof viewerRefusal,
 ) {
   const at = await readPoint(d, "linearizable");
   if (typeof at !== "number") return at;
   const tenant = tenantOf(caller) ?? query.tenant;
   try {
     const { host } = parseImageName(query.image);
-    const refusal = tenantRefusal(d.store.world, caller, host);
+    const refusal =
+      tenantRefusal(d.store.world, caller, host) ??
+      scopeRefusal(d.store.world, caller, query.image, tenant) ??
+      furtherRefusal?.(d.store.world, caller, query.image, tenant) ??
+      null;
     if (refusal !== null) return refusal;
     const path = loginPath(host, tenant);
     // Without this, whoever may read could send a member to any host.
@@ -89,4 +103,43 @@ export function tenantRefusal(world: World, caller: Identity, host: string): Rej
 function isSetByOperator(world: World, path: string): boolean {
   const change = world.get(secrets, path)?.row.changes[0];
   return change?.action === "set" && tenantOf({ name: change.by }) === undefined;
+}
+
+/** Somebody with a scope neither chooses where a member connects, nor uses the cluster's login for the images of others. */
+export function scopeRefusal(world: World, caller: Identity, image: string, tenant: string | undefined): Rejection | null {
+  const scope = scopeOfCaller(world, caller);
+  if (scope === undefined) return null;
+  const { host } = parseImageName(image);
+  const login = loginPath(host, undefined);
+  const isPublic = publicRegistries.includes(host) && (sealedAt(world, login) ?? storeFor(world, login)) === undefined;
+  // Anybody can deploy an image of any host by its digest, so its use counts only where an operator has stored a login.
+  const isOwn =
+    sealedAt(world, login) !== undefined && listImages(world, caller, undefined).some((each) => isSameRepository(each, image));
+  if (tenant === undefined && (isPublic || isOwn || grantsSecret(scope, login))) return null;
+  return reject(
+    "forbidden",
+    `your access does not let a member ask ${host} for this image`,
+    `name the image by its digest, or ask for access with --secret ${login}`,
+  );
+}
+
+/** The check of an image is a command, which may hold a password. A viewer reads it only where a visible spec would show it anyway. */
+function viewerRefusal(world: World, caller: Identity, image: string, tenant: string | undefined): Rejection | null {
+  if (caller.role !== "viewer" || listImages(world, caller, tenant).some((each) => isSameRepository(each, image))) return null;
+  return reject(
+    "forbidden",
+    "a viewer reads the settings of a private image only if a workload runs one of its repository",
+    `run \`podman login ${parseImageName(image).host}\` on this computer`,
+  );
+}
+
+const listImages = (world: World, caller: Identity, tenant: string | undefined): readonly string[] =>
+  [...worldFor(world, caller).all(workloads)].flatMap(({ row: { spec } }) =>
+    spec.tenant === tenant ? (repositoryOf(spec.template.image) ?? []) : [],
+  );
+
+function isSameRepository(one: string, other: string): boolean {
+  const first = parseImageName(one);
+  const second = parseImageName(other);
+  return first.host === second.host && first.repository === second.repository;
 }

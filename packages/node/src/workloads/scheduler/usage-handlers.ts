@@ -8,6 +8,7 @@ import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 const withinMs = 2_000;
 const decode = Schema.decodeUnknownOption(MeasuredUsage);
@@ -17,7 +18,7 @@ export const usageHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     // Usage is needed most during an outage, so this read needs no leader.
     const at = await readPoint(d, "stale");
     if (typeof at !== "number") return at;
-    const instances = instancesToMeasure(d.store.world, caller, query);
+    const instances = instancesToMeasure(worldFor(d.store.world, caller), caller, query);
     if ("rejected" in instances) return instances;
     const running = instances.filter(({ state }) => state === "running");
     const names = new Set(running.map(({ node }) => node));

@@ -21,6 +21,7 @@ import { resealing } from "./reseal.ts";
 import { seal, deriveSealingKey } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 interface Deps extends OperationDeps {
   readonly cluster: { readonly name: string };
@@ -82,7 +83,9 @@ const loadKeys = (d: Deps): Promise<Keys | Rejection> =>
 async function openReader(d: Deps, caller: Identity, consistency: Consistency = "linearizable"): Promise<Reader | Rejection> {
   const [at, keys] = await Promise.all([readPoint(d, consistency), loadKeys(d)]);
   if (typeof at !== "number") return at;
-  return "rejected" in keys ? keys : { world: d.store.world, caller, grants: secretGrants, keyIds: keys.map(({ id }) => id) };
+  return "rejected" in keys
+    ? keys
+    : { world: worldFor(d.store.world, caller), caller, grants: secretGrants, keyIds: keys.map(({ id }) => id) };
 }
 
 async function reseal(

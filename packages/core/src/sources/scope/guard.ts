@@ -1,0 +1,129 @@
+/**
+ * Keeps somebody with a scope within it (docs/internals/identity/access-scopes.md#writes). Before the rule, the command and its subject must
+ * be theirs. After the rule, the application may have no claim that it did not have before.
+ */
+import { DeployApplication, RevertService } from "../../delivery/application/commands.ts";
+import { services } from "../../delivery/application/state.ts";
+import { everyAnswer } from "../../delivery/copies/commands.ts";
+import { readCopy, type Part } from "../../delivery/copies/parts.ts";
+import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
+import { deploymentId } from "../../delivery/release/release.ts";
+import type { AccessScope } from "../../identity/scope/patterns.ts";
+import { scopeOf, scopeOfCaller, outsideScope } from "../../identity/scope/rights.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { Proposal } from "../../kernel/guard.ts";
+import type { World } from "../../kernel/world.ts";
+import { ownsApplication, stemOf } from "../../workloads/scope/ownership.ts";
+import { OfferSecret } from "../../workloads/secret/commands.ts";
+import { SecretSet } from "../../workloads/secret/events.ts";
+import { artifactsOf } from "../../workloads/spec/artifacts.ts";
+import { secretPathsOf } from "../../workloads/spec/secrets.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { assumeSet, assumeUploaded } from "../object/assumed.ts";
+import { listClaims, type Claim } from "./claims.ts";
+import { commandDecisions, secretRefusal } from "./command-decisions.ts";
+import { isOwnSecret, mayMeanAnother } from "./secrets.ts";
+
+const shownMax = 8;
+
+export function admitInScope(request: Omit<Proposal, "decision">): Rejection | null {
+  const { world, context, command, registry } = request;
+  const scope = scopeOfCaller(world, context.actor);
+  if (scope === undefined) return null;
+  // A command may come under its former name.
+  const admit = commandDecisions.get(registry.command(command.type)?.type ?? "");
+  return admit === undefined ? outsideScope(scope, `the command ${command.type}`) : admit(request, scope);
+}
+
+export function guardScope(proposal: Proposal): Decision {
+  const scope = scopeOfCaller(proposal.world, proposal.context.actor);
+  return (scope && decisionRefusal(proposal, scope)) ?? proposal.decision;
+}
+
+function decisionRefusal(proposal: Proposal, scope: AccessScope): Rejection | null {
+  const { registry, world, command, decision } = proposal;
+  switch (command.type) {
+    case DeployApplication.type:
+      return command["dryRun"] === true ? dryRunRefusal(proposal) : gainRefusal(proposal, scope, command.id);
+    case RevertService.type:
+    case RollBackDeployment.type:
+      return gainRefusal(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
+    case OfferSecret.type: {
+      const setsValue = decision.events.some(({ type }) => type === SecretSet.type);
+      return setsValue && !isOwnSecret(registry, world, scope, command.id) ? secretRefusal(scope, command.id) : null;
+    }
+    default:
+      return null;
+  }
+}
+
+/** A dry run has no events, so the real command is tried on a draft. A client then meets the refusal before it uploads or sets anything. */
+function dryRunRefusal({ registry, world, command, context }: Proposal): Rejection | null {
+  const blueprint = command as typeof DeployApplication.Type;
+  const templates = [...blueprint.services.map(({ content }) => content), ...(blueprint.jobs ?? [])].map(
+    ({ spec }) => spec.template,
+  );
+  const draft = new DraftWorld(world, registry, context);
+  draft.apply(templates.flatMap(artifactsOf).map(({ digest }) => assumeUploaded(digest, context)));
+  const paths = templates.flatMap((template) => secretPathsOf(template, null));
+  draft.apply(paths.filter((path) => mayMeanAnother(world, path)).map((path) => assumeSet(path, context)));
+  const real = { ...command, dryRun: false, confirm: [everyAnswer] };
+  const decision = registry.command(command.type)?.decide(draft, real, { ...context, isPlanStep: true });
+  return decision !== undefined && "rejected" in decision && decision.reason === "forbidden" ? decision : null;
+}
+
+function gainRefusal(proposal: Proposal, scope: AccessScope, application: string): Rejection | null {
+  const { registry, world, context, decision } = proposal;
+  const after = new DraftWorld(world, registry, context);
+  after.apply(decision.events);
+  const held = listHeldParts(proposal, scope, application);
+  const claimant = { registry, scope, world, after, held, name: context.actor.name };
+  const kept = held.flatMap((part) => listClaims(claimant, part));
+  const gained = readCopy(after, application)
+    .parts.flatMap((part) => listClaims(claimant, part))
+    .filter((claim) => !kept.some((each) => isSameJson(each, claim)));
+  return gained.length === 0 ? null : describeGain(application, gained, kept);
+}
+
+/** A copy may have what its original has, if that is in the scope too: the writer could deploy the same code there. */
+function listHeldParts({ world, command }: Proposal, scope: AccessScope, application: string): readonly Part[] {
+  if (command.type !== DeployApplication.type)
+    return [...readCopy(world, application).parts, ...listReplacedParts(world, stemOf(command.id))];
+  const { copyOf, renames } = command as typeof DeployApplication.Type;
+  const names = [application, copyOf ?? [], renames?.application ?? []].flat();
+  return names.filter((name) => ownsApplication(world, scope, name)).flatMap((name) => readCopy(world, name).parts);
+}
+
+/** A rollback may bring back what a writer with a scope has dropped in the last release. What an operator has taken away stays away. */
+function listReplacedParts(world: World, id: string): readonly Part[] {
+  const row = world.get(services, id)?.row;
+  if (row?.stable == null || row.previous === null) return [];
+  const last = deploymentId(id, row.stable.number);
+  const author = world.get(deployments, last)?.row.by;
+  if (author === undefined || scopeOf(world, author) === undefined) return [];
+  const jobs = world.by(workloads, "application", row.application).flatMap((job) => {
+    const { released } = job.row;
+    const spec = released?.deployments.includes(last) === true ? released.previous : null;
+    return spec == null ? [] : { id: job.id, name: spec.shortName ?? job.id, spec, routes: [] };
+  });
+  return [{ id, name: row.shortName ?? id, spec: row.previous.spec, routes: row.previous.routes }, ...jobs];
+}
+
+function describeGain(application: string, gained: readonly Claim[], kept: readonly Claim[]): Rejection {
+  const describe = ({ kind, text }: Claim): string => {
+    if (!kept.some((each) => each.text === text)) return text;
+    return kind === "backup" ? `other keys for ${text}` : `${text} under other constraints`;
+  };
+  const texts = [...new Set(gained.map(describe))];
+  const more = texts.length > shownMax ? `; and ${texts.length - shownMax} more` : "";
+  const flags = gained.every(({ flag }) => flag !== undefined) ? [...new Set(gained.map(({ flag }) => flag))] : [];
+  const orGrant = flags.length === 0 ? "" : `, or give you access with ${flags.slice(0, shownMax).join(" ")}`;
+  return reject(
+    "forbidden",
+    `your access does not let ${application} gain ${texts.slice(0, shownMax).join("; ")}${more}`,
+    `an operator of the whole cluster can deploy this once${orGrant}`,
+  );
+}

@@ -1,0 +1,28 @@
+/** The secrets that somebody with a scope may set, and name for the first time. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { World } from "../../kernel/world.ts";
+import { confineWorld } from "../../workloads/scope/confined-world.ts";
+import { isInOwnFolder } from "../../workloads/scope/ownership.ts";
+import { storeFor } from "../../workloads/secret-store/state.ts";
+import { usersOf } from "../../workloads/secret/grants.ts";
+import { sealedAt } from "../../workloads/secret/state.ts";
+
+/** The keys of a backup are left out: no instance gets them, so whoever deploys does not know them. */
+const plainUser = /^(?:workload|the routes of|the certificate of) /;
+
+/** It lies in the folder of one of the applications, and only their instances and routes use it. */
+export function isOwnSecret({ secretGrants }: Registry, world: World, scope: AccessScope, path: string): boolean {
+  if (secretGrants === undefined || !isInOwnFolder(scope, path)) return false;
+  const own = usersOf(secretGrants, confineWorld(world, scope), path).filter((user) => plainUser.test(user));
+  return usersOf(secretGrants, world, path).every((user) => own.includes(user));
+}
+
+/**
+ * A secret that the cluster lacks is looked up in the cloud's store. Google's and Azure's write `-` for `/`, so there `shop/admin/db` is
+ * also `shop-admin/db`.
+ */
+export const mayMeanAnother = (world: World, path: string): boolean =>
+  ["gcp", "azure"].includes(theCluster(world)?.row.provider ?? "") &&
+  (sealedAt(world, path) ?? storeFor(world, path)) === undefined;
