@@ -1,4 +1,5 @@
 /** Copies between two agents' replicators, over real sockets and disks. */
+import { randomUUID } from "node:crypto";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
@@ -172,6 +173,18 @@ it("two folders of a busy writer are copied at one moment", async () => {
   await Promise.all([copy({ set }), copy({ set, volume: "web.0.log" })]);
   await order({ promoting: true });
   expect([0, 1]).toContain(Number(sh("b", "wc -l <../web.0.log/lines")) - Number(sh("b", "wc -l <lines")));
+});
+
+it("the writer of two folders is not paused for longer than either allows", async () => {
+  const { copy, sh, run } = await setUp(true, ["data", "log"]);
+  sh("a", "mkdir ../web.0.log; : >lines; head -c 4M /dev/urandom >big");
+  await run("while :; do echo >>lines; done");
+  const copyBoth = (): Promise<unknown> => {
+    const set = { id: randomUUID(), size: 2, isOfFolders: true };
+    return Promise.all([copy({ set }).catch(String), copy({ set, volume: "web.0.log", maxPauseMs: 0 }).catch(String)]);
+  };
+  // A copy during which the writer gets no turn needs no pause.
+  await expect.poll(copyBoth, patiently).toContainEqual(expect.stringContaining("in a pause of 0s"));
 });
 
 it("a replica refuses an older order and an older epoch", async () => {

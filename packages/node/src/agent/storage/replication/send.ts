@@ -87,7 +87,8 @@ async function readOneMoment(folders: readonly FolderReader[]): Promise<void> {
     (await makePass(pauseEnded)) ||
     makePass(pauseEnded);
   for (const folder of folders) await folder.beginSpooling();
-  const maxPauseMs = Math.max(...folders.map(({ source }) => source.maxPauseMs));
+  // The writers of every folder are paused, so the strictest limit holds.
+  const maxPauseMs = Math.min(...folders.map(({ source }) => source.maxPauseMs));
   const isStill = tasks.length === 0 ? await makePass() : await whileAllPaused(tasks, maxPauseMs, inPause);
   if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
 }
