@@ -75,7 +75,7 @@ describe("files of all kinds, without a cluster", () => {
     writeFileSync(join(live, "b.json"), '{ "alert_rules": { "cpu": { "enabled": false } } }');
     writeFileSync(join(live, "dev.toml"), '[cluster]\nname = "dev"\n[cloud]\nprovider = "local"\n');
     expect(await aether(`validate ${live} ${web} ${shop}`)).toBe("no faults in 5 files: 5 objects and the cluster's own file\n");
-    writeFileSync(join(live, "dev.toml"), '[cluster]\nname = "dev"\nsize = 2\n[cloud]\nprovider = "local"\n');
+    writeFileSync(join(live, "dev.toml"), '[cluster]\nname = "dev"\nsize = 8\n[cloud]\nprovider = "local"\n');
     await expect(aether(`validate ${live}`)).rejects.toThrow("dev.toml:3");
     expect(JSON.parse(await aether("validate --schema blueprint"))).toMatchObject({ title: "Aether blueprint" });
   });

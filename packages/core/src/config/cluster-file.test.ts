@@ -153,7 +153,7 @@ describe("a file with faults", () => {
   it("is told all of them at once, each with its place", () => {
     expect(faults(fixture("many-faults.toml"))).toEqual([
       '3:1 cluster.name: name does not fit: "Prod_1"',
-      "4:1 cluster.size: size does not fit: 4",
+      "4:1 cluster.size: size does not fit: 8",
       "7:1 cloud.provder: provder is not known in [cloud]: did you mean provider?",
       "8:1 cloud.region: ${env:REGION} is not set",
       "11:1 security.cluster_secret: ${secrets:cluster/secret} was not found",

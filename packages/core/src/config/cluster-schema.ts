@@ -22,11 +22,12 @@ import { volumeBackup } from "./volume-backup-section.ts";
 const ticks = (which: "tickMs" | "electionTicks" | "heartbeatTicks") =>
   is.defaulted(is.whole(raftRanges[which]), raftDefaults[which]);
 
-const oddSize = is.checked(
+/** A cluster can be scaled to an even size, and its file must be able to say so. Bootstrap refuses that size. */
+const clusterSize = is.checked(
   "whole number",
   Schema.Number,
-  (size) => [1, 3, 5, 7].includes(size),
-  "1, 3, 5 or 7: an even size survives no more failures than the odd one below it",
+  (size) => Number.isInteger(size) && size >= 1 && size <= 7,
+  "1, 3, 5 or 7: an even size survives no more failures than the odd one below it, and is only for a cluster that was scaled to it",
 );
 /** `path: true` makes the reader expand a leading `~`. */
 const path = { ...is.optionalText(/^[^\p{Cc}\uFFFD]{1,1024}$/u, "a path of at most 1024 characters"), path: true as const };
@@ -40,7 +41,7 @@ const cluster = struct({
     "The cluster's name, used in certificates, labels and instance names.",
   ),
   size: key(
-    is.defaulted(oddSize, 3),
+    is.defaulted(clusterSize, 3),
     "5",
     "3",
     "How many members it starts with. Three survive the loss of one, five of two, seven of three.",

@@ -45,7 +45,7 @@ it("has the size to which the cluster was scaled", () => {
 });
 
 it("is a valid file also for a cluster that was scaled to an even size", () => {
-  expect(store(renderClusterFile({ ...store(template("local")), size: 4 })).size).toBe(3);
+  expect(store(renderClusterFile({ ...store(template("local")), size: 4 })).size).toBe(4);
 });
 
 it("takes no stored host that a file could not have", () => {

@@ -22,8 +22,7 @@ export function renderClusterFile({ name, size, provider, configuration }: Confi
     ...others
   } = (withoutCreatedResources(configuration) ?? {}) as StoredConfiguration;
   const sections = {
-    // A cluster can be scaled to an even size, which no file may have.
-    cluster: { name, size: size % 2 === 0 ? size - 1 : size },
+    cluster: { name, size },
     cloud: { ...cloud, provider },
     ...others,
     // A new cluster takes a missing switch for true, and a stored configuration means false by it.

@@ -15,7 +15,14 @@ import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { clusterFileHere } from "./init.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { providerFor } from "../../base/provider/provider-call.ts";
-import { isLocalPlan, planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import {
+  isLocalPlan,
+  planToBootstrap,
+  readClusterFile,
+  refuseEvenSize,
+  resolveSecret,
+  type ClusterPlan,
+} from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
 import { restoreAtLeader, verifyBackup, finishRestore, type DrillOptions } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
@@ -86,6 +93,7 @@ export interface Asked extends DrillOptions {
 export async function bootstrapCluster(asked: Asked, shell: Shell, steps: Steps): Promise<ReadyCluster> {
   try {
     const plan = await steps.run("validate configuration", () => readClusterFile(asked.file, shell));
+    refuseEvenSize(plan, await readJournal(clusterFolder(shell.home, plan.name).journal));
     if (asked.rollback && isLocalPlan(plan))
       throw usage("--rollback is for clouds and hosts", `remove a local cluster: aether cluster destroy ${plan.name}`);
     await syncJournal(shell, plan.name);

@@ -4,7 +4,7 @@ import { clusterFolder, fileDefault } from "../../base/home/home.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { planToBootstrap, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { planToBootstrap, refuseEvenSize, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { spotWarning } from "@aether/core/internal/config/pool-settings";
 
@@ -24,6 +24,7 @@ interface Shown {
 }
 
 async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shell): Promise<Shown> {
+  refuseEvenSize(plan, journal);
   const begun = (journal?.identity ?? null) === null ? "" : `${plan.name} was begun and not finished; a run goes on with it\n`;
   if (plan.cloud !== null) {
     const { planCloud, renderCloudPlan } = await import("../cloud/cloud-plan.ts");

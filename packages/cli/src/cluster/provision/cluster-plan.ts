@@ -75,6 +75,15 @@ export function completeConfiguration(wanted: unknown, inForce: unknown): unknow
 export const planToBootstrap = (plan: ClusterPlan, journal: Journal | null): ClusterPlan =>
   planFor(plan, journal?.identity ? (journal.configuration ?? null) : undefined);
 
+/** Only the file of a cluster that exists may have an even size. */
+export function refuseEvenSize({ size, file }: Pick<ClusterPlan, "size" | "file">, journal: Journal | null): void {
+  if (size % 2 === 1 || journal?.state === "ready") return;
+  throw usage(
+    `a new cluster needs an odd size: ${size} members survive no more failures than ${size - 1}`,
+    `write size = ${size + 1} or ${size - 1} into ${file}; nothing was made`,
+  );
+}
+
 /** All faults of the file at once. Secrets that are missing are left to step 2 when they are all that is wrong. */
 export async function readClusterFile(file: string, shell: Shell): Promise<Did<ClusterPlan>> {
   const text = await readText(file);

@@ -8,6 +8,7 @@ import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { chooseSections, moveToHosts, type Sections } from "./new-file.ts";
+import { refuseEvenSize } from "../provision/cluster-plan.ts";
 
 function read(text: string) {
   const parsed = parseClusterFile(text, { env: {}, readSecret: () => undefined });
@@ -46,4 +47,11 @@ it("takes no key from a backup that would read or run something on this computer
     hosts: { inventory: [{ login: "admin@alpha" }] },
     volumeBackup: { repository: "/mnt/backups", password: "${secrets:backup/password}" },
   });
+});
+
+it("a cluster of an even size comes back with the odd size below, because bootstrap refuses an even one", async () => {
+  const row = { name: "shop", size: 4, provider: "local", configuration: {} } as unknown as ClusterRow;
+  const call = { text: () => undefined, texts: () => [] } as unknown as Invocation;
+  expect((await chooseSections(row, call, {} as Shell)).cluster.size).toBe(3);
+  expect(() => refuseEvenSize({ size: 4, file: "cluster.toml" }, null)).toThrow("needs an odd size");
 });

@@ -26,8 +26,11 @@ export interface Sections {
 
 const parseSections = (text: string): Sections => parse(text) as unknown as Sections;
 
+/** No cluster begins with an even size. */
+const oddSizeWithin = (size: number): number => (size % 2 === 1 ? size : size - 1);
+
 export async function chooseSections(row: ClusterRow, call: Invocation, shell: Shell): Promise<Sections> {
-  const old = withoutLocalKeys(parseSections(renderClusterFile(row)), shell);
+  const old = withoutLocalKeys(parseSections(renderClusterFile({ ...row, size: oddSizeWithin(row.size) })), shell);
   const hosts = [...new Set(call.texts("host"))];
   const file = call.text("cluster-file");
   if (file === undefined) return hosts.length === 0 ? old : moveToHosts(old, hosts);
@@ -35,7 +38,7 @@ export async function chooseSections(row: ClusterRow, call: Invocation, shell: S
   const given = parseSections((await readClusterFile(file, shell)).result.text);
   return {
     ...given,
-    cluster: { ...given.cluster, name: row.name },
+    cluster: { ...given.cluster, name: row.name, size: oddSizeWithin(given.cluster.size ?? 3) },
     backup: old.backup,
     volume_backup: old.volume_backup ?? given.volume_backup,
   };
@@ -48,7 +51,7 @@ export function moveToHosts(old: Sections, hosts: readonly string[]): Sections {
   const { provider, packages = [] } = old.cloud;
   return {
     ...Object.fromEntries(Object.entries(old).filter(([section]) => !ofPlace.has(section))),
-    cluster: { name: old.cluster.name, size: fitting % 2 === 1 ? fitting : fitting - 1 },
+    cluster: { name: old.cluster.name, size: oddSizeWithin(fitting) },
     // New hosts need restic and an engine, even if the old ones got them by hand.
     cloud: { standard_packages: true, ...(provider === "hosts" ? old.cloud : { provider: "hosts", packages }) },
     hosts: hosts.map(parseHostEntry),

@@ -169,9 +169,7 @@ export async function compareExport({ site: { terminal }, nodes }: Scene): Promi
   await nodes.bringBack();
   const file = terminal.writeFile("exported.toml", (await terminal.read("cluster export")).stdout);
   const { stdout, stderr } = await terminal.read(`cluster apply ${file} --dry-run`);
-  const { size } = await nodes.get<{ size: number }>("cluster");
-  const verdict = size % 2 === 0 ? "has all but the size that" : "has all that";
-  if (!(stdout + stderr).includes(verdict)) throw new Fault("the exported file differs from the cluster", stdout + stderr);
+  if (!(stdout + stderr).includes("has all that")) throw new Fault("the exported file differs from the cluster", stdout + stderr);
 }
 
 export async function findDatabaseOnDisk({ site, nodes, before }: Scene): Promise<void> {
