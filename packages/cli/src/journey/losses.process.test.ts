@@ -28,6 +28,7 @@ async function aether(line: string, code: number = exit.done): Promise<string> {
   return ended.stdout + ended.stderr;
 }
 
+const git = (...words: string[]): string => execFileSync("git", ["-C", at("backup.git"), ...words], { encoding: "utf8" }).trim();
 const readVolume = (id: string): Promise<VolumeShown> => operator.json("volume", "show", id);
 
 /** With a row, the visitor writes it. A dead node's entrance is still listed. */
@@ -48,6 +49,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
   let remote: GitServer;
   let born = "";
   let dead = "";
+  let oldClusterId = "";
 
   beforeAll(async () => {
     operator.env["TMPDIR"] = operator.folder;
@@ -111,12 +113,23 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
 
   it("is rebuilt from the recovery file, also if the command is killed, and restores nothing twice", async () => {
     await aether("app backup create notes");
+    oldClusterId = operator.journal().identity?.clusterId ?? "";
+    for (const line of ["backup create", "setting set late 1", "backup create", "backup push"]) await aether(line);
     for (const node of ["n1", "n2", "n3"]) if (node !== dead) await operator.killNode(node);
+    // The last push is held back, and arrives as that of an old cluster which runs out of reach.
+    const latePush = git("rev-parse", "main");
+    git("update-ref", "refs/heads/main", "main~");
     const killed = operator.begin(rebuild.split(" "));
     await killed.sees("tally.0.data: from backup");
     killed.process.kill("SIGKILL");
     await expect.poll(() => visit(), patiently).toBe("rows: /first/second");
     await visit("third");
+
+    const overtaken = operator.begin(rebuild.split(" "));
+    await overtaken.sees("validate configuration");
+    git("update-ref", "refs/heads/main", latePush);
+    expect.soft(await overtaken.ended).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("still runs") });
+    expect.soft(git("rev-parse", "main")).toBe(latePush);
 
     expect(await aether(rebuild)).toContain("and all serves");
     expect(await visit()).toBe("rows: /first/second/third");
@@ -125,5 +138,14 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("node show n2")).toContain("disk=fast");
     await aether("backup create");
     await aether("backup push");
+  });
+
+  it("ignores the backups that the old cluster makes after the rebuild", async () => {
+    const words = ["backup", "--no-cache", "--host", "tally.0.data", "--tag", `cluster=${oldClusterId}`, at("tally.toml")];
+    const env = { ...process.env, RESTIC_REPOSITORY: at("volumes"), RESTIC_PASSWORD: repositoryPassword };
+    const [, late = ""] = /snapshot (\w+) saved/.exec(execFileSync("restic", words, { env, encoding: "utf8" })) ?? [];
+    expect(await aether("volume backup list tally.0.data --refresh")).not.toContain(late);
+    await aether("setting remove backup/replaced-clusters");
+    expect(await aether("volume backup list tally.0.data --refresh")).toContain(late);
   });
 });

@@ -38,6 +38,7 @@ import { chooseSections, renderWithSecrets, saveSecrets, type Sections } from ".
 import { findLivingMembers, isResumable, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
+import { fetchNewest, ignoreLaterBackups, refuseLaterPush, type Origin } from "./unreached-cluster.ts";
 
 /** New hosts have yet to fetch every image. */
 const servingMs = 600_000;
@@ -60,6 +61,7 @@ export const run: Run = async (call, shell) => {
     printResult(call, shell, plan, `${formatPlan(old, sections)}\nnothing was changed`);
     return exit.done;
   }
+  const newest = call.text("from-backup") === undefined ? old : await fetchNewest(recovery, shell);
   const file = await beginOrResume({ call, shell }, recovery, old, sections);
 
   const steps = new Steps(shell, true);
@@ -74,9 +76,8 @@ export const run: Run = async (call, shell) => {
   await noteInheritedAgents(shell, name);
 
   const connection = await connectContext(chooseContext(await readContexts(shell.home), name, undefined));
-  await restoreApplications({ api: connection.api, context: connection.context, call, shell }, steps, old).finally(() =>
-    connection.close(),
-  );
+  const session = { api: connection.api, context: connection.context, call, shell };
+  await restoreApplications(session, steps, { recovery, old, newest }).finally(() => connection.close());
   await rm(file);
   return exit.done;
 };
@@ -119,10 +120,10 @@ async function beginOrResume(
   return file;
 }
 
-async function restoreApplications(session: Session, { journal }: Steps, old: BackedUpCluster): Promise<void> {
+async function restoreApplications(session: Session, { journal }: Steps, origin: Origin): Promise<void> {
   const { api, call, shell } = session;
   const { laterVolumes = [], notBack: leftBehind = [] } = journal.fromBackup ?? {};
-  const labelled = await restoreLabels(api, old);
+  const labelled = await restoreLabels(api, origin.old);
   const done = ["volume", "app restore", "alert receiver resume", ...labelled.map((node) => `node label ${node}`)];
   const next = leftBehind.filter(({ command }) => !done.some((words) => command.startsWith(`aether ${words} `)));
   // The agents in this list may be what the restores wait for.
@@ -130,7 +131,9 @@ async function restoreApplications(session: Session, { journal }: Steps, old: Ba
   await awaitAgents(api);
   await releaseLaterVolumes(api, laterVolumes);
   const { volumes, notBack } = await restoreLostVolumes(session);
+  await ignoreLaterBackups(session, origin, volumes);
   const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
+  await refuseLaterPush(session, origin);
   await resumeReceivers(api);
   shell.err(await askForSuspendedSources(api));
   // While something is missing, the old cluster's last commit stays the newest, so that another attempt begins from it too.

@@ -57,7 +57,7 @@ import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
-import { isRetentionPaused, ownerTerms } from "./owner.ts";
+import { isRetentionPaused, ownerTerms, replacedClusterTerms } from "./owner.ts";
 import { listJournalEndings } from "../job/journal-files.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
@@ -216,6 +216,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row, node),
     ...ownerTerms(world, job.row, node),
+    ...replacedClusterTerms(world, node),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),

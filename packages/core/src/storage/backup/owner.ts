@@ -12,6 +12,8 @@ import { isAllDisks, ownerListMax } from "../job/limits.ts";
 import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { catalogOf, ownerNamesOf } from "./state.ts";
+import { settings } from "../../cluster/setting/state.ts";
+import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 
 /** What the node needs to tell the backups of the job's source from those of its id's other holders. */
 export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "owner"> {
@@ -31,6 +33,12 @@ export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: s
     ...(firstBackup !== undefined && { firstBackup }),
   };
   return { owner };
+}
+
+export function replacedClusterTerms(world: World, node: string): Pick<Terms, "replacedClusters"> {
+  if (!supports(world, "dataOwners") || !agentSupports(world, node, "dataOwners")) return {};
+  const replacedClusters = parseReplacedClusters(world.get(settings, replacedClustersKey)?.row.value);
+  return replacedClusters.length === 0 ? {} : { replacedClusters };
 }
 
 /** An agent before 0.8.0 prunes by the id alone, and so would remove the backups of the id's earlier holders. */

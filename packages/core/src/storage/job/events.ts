@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax } from "./limits.ts";
+import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax, ownerListMax } from "./limits.ts";
 import {
   DeadHost,
   Owner,
@@ -45,6 +45,8 @@ export const Terms = Schema.Struct({
   /** The repository's secrets are not those of the volume's tenant. Feature level 8. */
   usesClusterSecrets: Schema.optionalKey(Schema.Boolean),
   cluster: text(64),
+  /** See ../backup/replaced-clusters.ts. Feature level 8. */
+  replacedClusters: Schema.optionalKey(listOf(Schema.Struct({ id: text(64), at: Index }), ownerListMax)),
   /** No backup in this repository is known, so the node may create the repository if it is missing. */
   mayInit: Schema.Boolean,
   /**

@@ -37,3 +37,10 @@ it.for([
   const owner = { formerNames: [], renamedVolumes: [], fullName: `${facts.application}/db.0.data`, ...facts };
   expect(backupsFor({ ...order, volume, owner }, [ofShop], volume)).toHaveLength(isListed ? 1 : 0);
 });
+
+it("a rebuilt cluster does not see what the old one has backed up since", () => {
+  const replacedClusters = [{ id: "c1", at: 5 }];
+  const both = [ofShop, { ...ofShop, id: "late", at: 6 }];
+  const listIn = (cluster: string) => backupsFor({ ...order, cluster, replacedClusters }, both, "db.0.data").map(({ id }) => id);
+  expect([listIn("c2"), listIn("c1")]).toEqual([["a1"], ["a1", "late"]]);
+});

@@ -5,13 +5,15 @@
  * 2. Any other backup of another id does not concern the volume.
  * 3. A backup that this cluster made since the catalog's first is its own. The volume may have been handed over with its data.
  * 4. The backup's application decides. Earlier releases wrote that only into sets, so the owner of their other backups is unknown.
+ *
+ * No rule sees what a cluster has backed up after a rebuild replaced it.
  */
 import { isAllDisks } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { volumesOf } from "./machine-tags.ts";
 import type { Stored } from "./restic-output.ts";
 
-type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owner">;
+type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owner" | "replacedClusters">;
 
 export interface Claimed extends Stored {
   readonly ownership: "own" | "unknown" | "foreign";
@@ -35,6 +37,7 @@ export function claimBackups(order: Asker, all: readonly Stored[], from: string)
   const firstAt = all.find(({ id }) => owner?.firstBackup !== undefined && id.startsWith(owner.firstBackup))?.at ?? Infinity;
 
   function findOwnership(stored: Stored): Claimed["ownership"] | undefined {
+    if (isAfterReplacement(order, stored)) return undefined;
     if (byName.has(stored)) return "own";
     if (!volumesOf(stored, tenant).includes(from) || namedSets.has(stored.tags.get("set") ?? "")) return undefined;
     if (owner === undefined || (stored.tags.get("cluster") === cluster && stored.at >= firstAt)) return "own";
@@ -54,6 +57,12 @@ export const backupsFor = (order: Asker, all: readonly Stored[], from: string): 
 /** Retention removes only what is certainly the volume's. A catalog of an earlier release may reach back to the id's earlier holder. */
 export const isRemovable = (order: Asker, backup: Claimed): boolean =>
   backup.ownership === "own" && !namesOtherApplication(order, backup);
+
+/** The old cluster gets the record too, if somebody restores the new one's backup into it. Its own backups still count for it. */
+function isAfterReplacement({ cluster, replacedClusters = [] }: Asker, stored: Stored): boolean {
+  const origin = stored.tags.get("cluster");
+  return origin !== cluster && replacedClusters.some(({ id, at }) => id === origin && stored.at > at);
+}
 
 function namesOtherApplication({ owner }: Asker, stored: Stored): boolean {
   const application = applicationOf(stored);

@@ -1,0 +1,25 @@
+/**
+ * The clusters that rebuilds have replaced. Such a cluster may still run where nobody reaches it, and go on writing to the volumes'
+ * repositories. Its later backups would pass for the newest. The record is a setting, so that backups carry it into the next rebuild.
+ */
+import { ownerListMax } from "../job/limits.ts";
+
+export const replacedClustersKey = "backup/replaced-clusters";
+
+export interface ReplacedCluster {
+  readonly id: string;
+  /** Unix milliseconds. Its backups with a later date do not count. */
+  readonly at: number;
+}
+
+/** A setting may hold any value. */
+export const parseReplacedClusters = (value: unknown): readonly ReplacedCluster[] =>
+  (Array.isArray(value) ? value : [])
+    .filter(isReplacedCluster)
+    .map(({ id, at }) => ({ id, at }))
+    .slice(-ownerListMax);
+
+function isReplacedCluster(entry: unknown): entry is ReplacedCluster {
+  const { id, at } = (entry ?? {}) as Record<string, unknown>;
+  return typeof id === "string" && /^[\w-]{1,64}$/.test(id) && Number.isSafeInteger(at) && Number(at) >= 0;
+}
