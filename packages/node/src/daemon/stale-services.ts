@@ -130,7 +130,7 @@ export function startStaleServices(
     observer,
     repository: new RepositoryHome(repositoryFolder({ settings: d.settings.settings.backup, dataDir, node: node.name })),
     artifacts: new ArtifactFolder(dataDir),
-    machineLogin: { configuration: d.configuration, store, log: d.log },
+    machineLogin: { configuration: d.configuration, store, gateway: null, log: d.log },
     stop: async () => {
       access.stop();
       (await port)?.();

@@ -33,6 +33,11 @@ export const identityModule = defineModule({
   handlers: (serve) => {
     serve(loginHandlers, (s) => ({ ...s.operations, lookUpSecret: s.lookUpSecret }));
     serve(operatorHandlers, (s) => ({ ...s.operations, authority: () => s.daemon.tls.authority() }));
-    serve([machineLoginHandler], ({ store, log, daemon }) => ({ store, log, configuration: daemon.configuration }));
+    serve([machineLoginHandler], ({ store, gateway, log, daemon }) => ({
+      store,
+      gateway,
+      log,
+      configuration: daemon.configuration,
+    }));
   },
 });

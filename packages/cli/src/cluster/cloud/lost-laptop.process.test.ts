@@ -32,8 +32,13 @@ it("other computers replace and add nodes, and recover, upgrade and destroy the 
   await onNewComputer("context import bob.pem");
   expect.soft(await aether("cluster attach --vendor", exit.rejected)).toContain("bob is not an admin");
   await onNewComputer("context import ann.pem");
+  await aether("cluster attach --vendor");
+  await onNewComputer("context import ann.pem");
   expect(await aether("node replace n3 --yes")).toContain("n3 is on duty on a new machine");
 
+  for (const other of stage.room.machines.values())
+    if (!other.name.endsWith("n1")) await other.systemctl("stop", "aetherd.service");
+  expect.soft(await aether("cluster attach --vendor", exit.rejected)).toContain("may know more than n1");
   for (const { id, labels } of stage.vendor.fake.servers.values())
     if (labels["aether-node"] !== "n1") stage.vendor.vanish(String(id));
   expect.soft((await stage.run("cluster", "recover", "--yes")).stderr).toContain("aether cluster attach");

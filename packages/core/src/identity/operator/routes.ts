@@ -113,7 +113,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     summary: "Certify an ssh key for the cluster's cloud machines",
     description:
       "Only for admins, and valid for ten minutes. `key` is a public Ed25519 key in hex. The vendor must show its first 60 digits as the label " +
-      "`aether-login-key` of this member's machine. It needs no quorum. From 0.8.0 on.",
+      "`aether-login-key` of this member's machine. Without a quorum, no other member's machine may run. From 0.8.0 on.",
     payload: Schema.Struct({ key: Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/)) }),
     success: Schema.Struct({ certificate: Schema.String }),
   }),
