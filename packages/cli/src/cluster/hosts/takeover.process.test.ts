@@ -9,10 +9,10 @@ import { builtCommand } from "../../testing/built-command.ts";
 import { previousFixture } from "../../testing/release-fixtures.ts";
 import { installRelease } from "../../testing/releases.ts";
 
-const hosts = ["alpha", "beta"];
+const hosts = ["alpha", "beta", "gamma"];
 
 it.skipIf(labObstacle() !== null)(
-  "an upgraded cluster knows a host that only its journal had",
+  "an attached computer upgrades the cluster, learns of a host that only the journal had, and adds another",
   { timeout: 900_000 },
   async () => {
     const rented = await RentedServers.rentBare(hosts.map((name) => ({ name, engine: "none" })));
@@ -28,12 +28,14 @@ it.skipIf(labObstacle() !== null)(
     operator.command = builtCommand;
     await attachByLogin(colleague, "root@alpha");
     expect.soft(await colleague.aether("cluster host list")).toMatch(/11 +n1 +active/);
-    await laptop.aether("cluster upgrade --yes");
+    await colleague.aether("cluster upgrade --yes");
     await laptop.aether("cluster upgrade --finalize");
     rmSync(laptop.home, { recursive: true });
 
     expect.soft(await colleague.aether("cluster host list")).toMatch(/11 +n1 +active.*12 +a1 +active/s);
     expect.soft(await colleague.aether("cluster export")).toContain('login = "admin@192.0.2.12"');
+    await colleague.aether("cluster scale --agents 2 --host admin@192.0.2.13");
+    expect.soft(await colleague.aether("cluster host list")).toMatch(/12 +a1 +active.*13 +a2 +active/s);
     await colleague.aether("cluster destroy --yes");
     for (const host of hosts) expect(await lab.on(host, "ls /etc")).not.toContain("aether");
   },

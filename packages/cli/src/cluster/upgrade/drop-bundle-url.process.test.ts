@@ -12,7 +12,7 @@ import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/r
 import { version } from "../../version.ts";
 
 it(
-  "an upgraded cluster drops its bundle_url, and its next machine gets the program and a login",
+  "an upgraded cluster drops its bundle_url, its next machine gets the program and a login, and it outlives its journal",
   { timeout: 240_000 },
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "aether-drop-"));
@@ -42,5 +42,16 @@ it(
     const text = readFileSync(operator.file, "utf8");
     writeFileSync(operator.file, text.replace(/^instance_type.*$/m, `instance_type = "${otherSize}"`));
     expect((await run("cluster", "apply", operator.file, "--dry-run")).stderr).toContain(`the bundle is for ${process.arch}`);
+
+    const endpoint = operator.journal().identity?.nodes[0]?.machine?.dial ?? "";
+    writeFileSync(join(folder, "secret"), env["AETHER_SECRET_CLUSTER_SECRET"] ?? "");
+    rmSync(operator.home, { recursive: true });
+    expectExit(await run("cluster", "attach", "--secret-file", join(folder, "secret"), "--endpoint", endpoint), 0);
+    writeFileSync(operator.file, (await run("cluster", "export")).stdout);
+    expect.soft((await run("cluster", "apply", operator.file, "--dry-run")).stdout).toContain("has all that");
+    expect.soft((await run("cloud", "orphans")).stdout).toContain("no orphans");
+    expect(stage.vendor.living()).toHaveLength(2);
+    expectExit(await run("cluster", "destroy", "--yes"), 0);
+    expect(stage.vendor.living()).toEqual([]);
   },
 );
