@@ -61,7 +61,8 @@ export async function replaceOnHosts(call: Invocation, shell: Shell, all: Connec
       const takeBudget = async (node: string) => void (giveBack = await takeBudgetToReplace(living.api, node, waitMs));
       try {
         const givenUp = [...confirmedVolumes(call)];
-        const replaced = await replace({ call, shell, progress, view, takeBudget, givenUp, cluster: await open() }, living);
+        const replacing = { call, shell, progress, view, takeBudget, givenUp, keepsSetAside: true, cluster: await open() };
+        const replaced = await replace(replacing, living);
         outcome = "done";
         return replaced;
       } finally {

@@ -52,7 +52,7 @@ export async function confirmRevocation(
   const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
   if (agent.managed && (await hasMachine(api, name))) {
     await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk${data && `, with ${data}`}`, name, yes);
-    return data === "" ? [] : confirmDiskLoss(api, shell, name, confirmed);
+    return confirmDiskLoss(api, shell, name, confirmed);
   }
   if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
   else if (shell.inIsTerminal)

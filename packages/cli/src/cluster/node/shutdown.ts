@@ -86,9 +86,16 @@ export interface ShutdownOptions {
   readonly say: (text: string) => void;
 }
 
-async function beginShutdown(api: Api, name: string, options: ShutdownOptions): Promise<Written> {
+async function beginShutdown(
+  api: Api,
+  name: string,
+  options: ShutdownOptions,
+  confirmed: readonly string[] = [],
+): Promise<Written> {
   if (!options.force) await refuseLastCopies(api, name);
-  return askDuty(api, name, "shutdown", { force: options.force, reason: options.reason });
+  const { force, reason } = options;
+  // Without force, a consent counts only for the data that a failover has left on a cloud machine.
+  return sendWithConsent(consentTo(confirmed), (consent) => askDuty(api, name, "shutdown", { force, reason, ...consent }));
 }
 
 /**
@@ -129,7 +136,7 @@ export async function beginOrForce(
 ): Promise<readonly string[]> {
   if (!options.force) {
     try {
-      await beginShutdown(api, name, options);
+      await beginShutdown(api, name, options, confirmed);
       return [];
     } catch (error) {
       const canForce = error instanceof Failure && forcible.some((reason) => reason === error.reason);

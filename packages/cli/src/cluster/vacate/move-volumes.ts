@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
-import { unconfirmedVolumes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withoutSetAside, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -38,7 +38,7 @@ export async function planVolumeMoves(
   if (node.agent?.contact === "reachable") await awaitMigrations(api, shell, node.name);
   const moves: MovePlanShown[] = [];
   const stuck: VolumeAtStake[] = [];
-  for (const stake of unconfirmedVolumes(await readDiskStakes(api, node.name))) {
+  for (const stake of unconfirmedVolumes(withoutSetAside(await readDiskStakes(api, node.name)))) {
     if (moves.some(({ volumes }) => volumes.some(({ id }) => id === stake.volume))) continue;
     const plan = await orRefusal(clientOf(api).volumeMigrations.plan(stake.volume, { query: {} }));
     if (plan instanceof Failure) {

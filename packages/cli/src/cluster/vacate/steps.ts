@@ -1,6 +1,6 @@
 /** The steps of `aether node replace` that own hosts and clouds share. */
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
-import { unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withoutSetAside, type Stakes } from "@aether/core/internal/storage/consent/shapes";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { viewCluster, type ClusterView } from "../../base/members/members.ts";
@@ -21,6 +21,8 @@ export interface Vacating {
   readonly progress: ReturnType<typeof follow>;
   /** The volumes that a person has agreed to lose. Each answer at a prompt adds to it. */
   readonly givenUp: string[];
+  /** An own host keeps what a failover has set aside, so nobody is asked to give that up. */
+  readonly keepsSetAside?: boolean;
 }
 
 interface DiskPlan {
@@ -40,13 +42,19 @@ export async function emptyDisk(r: Vacating, api: Api, node: NodeAnswer, plan: D
   progress.end();
   const { moves, stuck } = await planVolumeMoves(api, shell, node, givenUp);
   await plan.checkMoves?.(moves);
-  await confirmLoss(r, api, node.name, { volumes: stuck, serving: [] });
+  const setAside = (await readStakes(r, api, node.name)).volumes.filter(({ isSetAside }) => isSetAside === true);
+  await confirmLoss(r, api, node.name, { volumes: [...stuck, ...setAside], serving: [] });
   const migrated = moves.flatMap(({ instance, users }) => users ?? instance ?? []);
   shell.err(await warnOfDrain(api, node, migrated));
   const first = moves.length === 0 ? "" : "moves those volumes, ";
   await confirmByName(shell, `this ${first}${plan.outcome}`, node.name, call.switched("yes"));
   await moveVolumes(api, shell, node.name, moves);
   await confirmRemainingVolumes(r, api, node.name);
+}
+
+async function readStakes({ keepsSetAside = false }: Vacating, api: Api, node: string): Promise<Stakes> {
+  const stakes = await readDiskStakes(api, node);
+  return keepsSetAside ? withoutSetAside(stakes) : stakes;
 }
 
 async function confirmLoss({ shell, progress, givenUp }: Vacating, api: Api, node: string, stakes: Stakes): Promise<void> {
@@ -58,7 +66,7 @@ async function confirmLoss({ shell, progress, givenUp }: Vacating, api: Api, nod
 
 /** Asks for the volumes that the node still has, unless all of them are given up already. */
 export async function confirmRemainingVolumes(r: Vacating, api: Api, name: string): Promise<void> {
-  const stakes = await readDiskStakes(api, name);
+  const stakes = await readStakes(r, api, name);
   if (unconfirmedVolumes(stakes, r.givenUp).length > 0) await confirmLoss(r, api, name, stakes);
 }
 
@@ -85,7 +93,7 @@ export async function restoreDuty({ progress }: Vacating, api: Api, before: Node
 /** Their instances wait: Aether never starts one on an empty volume by itself. */
 export async function noteLostVolumes({ shell, progress }: Vacating, api: Api, name: string): Promise<void> {
   progress.end();
-  for (const { volume, lastBackupAt } of unconfirmedVolumes(await readDiskStakes(api, name))) {
+  for (const { volume, lastBackupAt } of unconfirmedVolumes(withoutSetAside(await readDiskStakes(api, name)))) {
     const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
     shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
   }

@@ -36,7 +36,7 @@ export async function confirmDiskLoss(
 
 /** The step that saves these volumes of the node. Undefined if there are none. */
 export async function findWayToKeep(api: Api, node: string, volumes: readonly VolumeAtStake[]): Promise<string | undefined> {
-  const [first] = volumes;
+  const first = volumes.find(({ isSetAside }) => isSetAside !== true);
   if (first === undefined) return undefined;
   const row = await orNull(readNode(api, node));
   if (row?.agent?.contact === "reachable") return `to keep the data, move it first: aether volume migrate ${first.volume}`;

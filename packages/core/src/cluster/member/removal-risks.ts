@@ -16,6 +16,20 @@ export function volumesOn(world: World, node: string): readonly string[] {
   return [...world.by(volumes, "kept", node), ...orphans].map(({ id }) => id);
 }
 
+/** The volumes that have failed over from this node. Only its disk has their last writes before that. */
+export function failedOverVolumesOn(world: World, node: string): readonly string[] {
+  if (world.count(volumes) === 0) return [];
+  const left = world
+    .by(volumes, "view", node)
+    .filter(({ row }) => row.wanted === "kept" && row.failedOverFrom?.includes(node) === true);
+  return left.map(({ id }) => id);
+}
+
+/** The volumes of which something is lost if this node's disk is erased. */
+export const volumesErasedWith = (world: World, node: string): readonly string[] => [
+  ...new Set([...volumesOn(world, node), ...failedOverVolumesOn(world, node)]),
+];
+
 /** Whether it has an instance that must not start elsewhere while it may still run here. */
 export const hasSingleton = (world: World, node: string): boolean => world.countBy(placements, "exclusive", node) > 0;
 

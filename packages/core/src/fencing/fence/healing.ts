@@ -6,7 +6,7 @@ import { InstanceRemovalWanted } from "../../cluster/cloud-instance/events.ts";
 import { cloudInstances, isDeleted, removedForHealing, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { volumesOn } from "../../cluster/member/removal-risks.ts";
+import { volumesErasedWith } from "../../cluster/member/removal-risks.ts";
 import { members } from "../../cluster/member/state.ts";
 import { hostKey, placements } from "../../workloads/placement/state.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
@@ -50,7 +50,7 @@ export function nextHealingStep(world: World, guards: Guards, node: string): "fe
   const fence = world.get(fences, node)?.row;
   const incarnation = incarnationOf(world, node);
   const isLost = contactOf(world, node) === "lost" && (world.get(members, node)?.row.contact ?? "lost") === "lost";
-  if (!isLost || fence?.state === "cancelled" || volumesOn(world, node).length > 0) return "held";
+  if (!isLost || fence?.state === "cancelled" || volumesErasedWith(world, node).length > 0) return "held";
   // The fence is requested even if a guard will hold it, because the fence then shows the operator which guard that is.
   if (fence === undefined || fence.state === "closed") return "fence";
   if (guards.holdOf(node, "healing") !== null || (fence.proof === null && fence.rounds > 0)) return "held";

@@ -5,7 +5,7 @@ import { isDrained } from "../../cluster/agent/transitions.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
-import { volumesOn } from "../../cluster/member/removal-risks.ts";
+import { volumesErasedWith } from "../../cluster/member/removal-risks.ts";
 import { members } from "../../cluster/member/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import { withDiskKept } from "../../storage/consent/shapes.ts";
@@ -87,7 +87,7 @@ export function workLeft(tx: MachineTx, verb: Verb): Wait | null {
 
 /** Why data would be lost with its disks, or null. */
 export function dataLeft(tx: MachineTx, verb: Verb): Wait | null {
-  const [first, ...more] = agentOf(tx) === undefined ? [] : volumesOn(tx.world, nodeOf(tx));
+  const [first, ...more] = agentOf(tx) === undefined ? [] : volumesErasedWith(tx.world, nodeOf(tx));
   if (first === undefined) return null;
   return {
     for: `another copy of volume ${first}${more.length > 0 ? ` and ${more.length} more` : ""}, or its deletion`,

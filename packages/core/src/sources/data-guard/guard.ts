@@ -68,7 +68,8 @@ function clusterRefusal(
   const stakes = withLostDisks({ ...ofRows, volumes: unordered }, world, events);
   const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
   if (lost === undefined) return null;
-  const hint = `only a person can order that: aether volume remove ${lost.volume}`;
+  const order = lost.isSetAside === true ? `node shutdown ${lost.node} --confirm-volume` : "volume remove";
+  const hint = `only a person can order that: aether ${order} ${lost.volume}`;
   return reject("conflict", `${type} is refused, because ${formatVolumeAtStake(lost)}`, hint);
 }
 

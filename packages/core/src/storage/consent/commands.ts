@@ -38,6 +38,7 @@ const VolumeAtStake = Schema.Struct({
   insteadOf: Schema.optionalKey(Text),
   renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
+  isSetAside: Schema.optionalKey(Schema.Boolean),
 });
 
 export const StakesShape = named(

@@ -31,6 +31,8 @@ export interface VolumeAtStake {
   readonly renameHint?: string;
   /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */
   readonly copiesOn?: readonly string[];
+  /** Of a disk that is given up: the volume goes on elsewhere, and only the data that a failover has left on `node` is deleted. */
+  readonly isSetAside?: boolean;
 }
 
 /** A service or workload that stops, or one that goes on and loses `routes`. */
@@ -55,10 +57,15 @@ export const joinStakes = (all: readonly Stakes[]): Stakes => ({
   serving: all.flatMap(({ serving }) => serving),
 });
 
+export const withoutSetAside = (stakes: Stakes): Stakes => ({
+  ...stakes,
+  volumes: stakes.volumes.filter(({ isSetAside }) => isSetAside !== true),
+});
+
 /** The stakes of a node's disk, for a command that gives up the node and erases nothing. */
 export const withDiskKept = (stakes: Stakes): Stakes => ({
   ...stakes,
-  volumes: stakes.volumes.map((stake) => ({ ...stake, effect: "left-behind" })),
+  volumes: withoutSetAside(stakes).volumes.map((stake) => ({ ...stake, effect: "left-behind" })),
 });
 
 /** The volumes that need consent and are not among `confirmed`. */

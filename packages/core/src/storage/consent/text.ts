@@ -16,6 +16,8 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
   const { owner, insteadOf } = stake;
   const volume = stake.fullName ?? stake.volume;
+  if (stake.isSetAside === true)
+    return `the last writes to volume ${volume} before its failover are deleted; only ${stake.node} has them`;
   switch (stake.effect) {
     case "deleted":
       return `volume ${volume} is deleted (${formatData(stake)})`;
@@ -49,6 +51,9 @@ export function formatServingAtStake({ name, stops, routes }: ServingAtStake): s
 export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   const handedOver = volumes.find(({ effect }) => effect === "handed-over");
   if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
+  const aside = volumes.find(({ isSetAside }) => isSetAside === true);
+  if (aside !== undefined)
+    return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${aside.volume}`];
   const renameHint = volumes.find((each) => each.renameHint !== undefined)?.renameHint;
   if (renameHint !== undefined) return [renameHint];
   const kept = volumes.find(({ effect }) => effect === "unused")?.volume ?? volumes.find((each) => each.insteadOf)?.insteadOf;

@@ -1,6 +1,6 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
 import { supports } from "../../cluster/cluster/state.ts";
-import { volumesOn } from "../../cluster/member/removal-risks.ts";
+import { failedOverVolumesOn, volumesOn } from "../../cluster/member/removal-risks.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -71,6 +71,7 @@ export function describeVolume(
 /**
  * What is lost if this node's disk is given up: the volumes whose primary it is. A replica counts only while its primary is silent or
  * behind, and a shared volume never. Only a current synchronous copy makes consent needless, since an asynchronous one lacks the newest writes.
+ * For the same reason, the data that a failover has left there counts.
  */
 export function findStakesOfDisk(world: World, node: string): Stakes {
   const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
@@ -88,5 +89,10 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
     .flatMap((id) => world.get(volumes, id) ?? [])
     .filter(({ row }) => row.node !== node)
     .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node }));
-  return { volumes: [...atStake, ...lastCopies], serving: names.map((name) => ({ name, stops: true, routes: [] })) };
+  const whole = [...atStake, ...lastCopies];
+  const setAside = failedOverVolumesOn(world, node)
+    .filter((id) => whole.every(({ volume }) => volume !== id))
+    .flatMap((id) => world.get(volumes, id) ?? [])
+    .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node, isSetAside: true }));
+  return { volumes: [...whole, ...setAside], serving: names.map((name) => ({ name, stops: true, routes: [] })) };
 }

@@ -49,6 +49,7 @@ import { groupOfVolume } from "../claim/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
+import { volumeFailsOver } from "../failover/automatic.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -71,7 +72,9 @@ export const volumeRules = [
     if ("promoted" in state) return recordLostPromotion(world, volume, actor.name, state.promoted);
     if ("deleted" in state)
       return wanted === "deleted" && index === state.deleted ? recordDeletion(world, volume, actor.name) : nothing;
-    return wanted === "kept" && index === state.index ? { events: recordHolderReport(volume, actor.name, state) } : nothing;
+    return wanted === "kept" && index === state.index
+      ? { events: recordHolderReport(world, volume, actor.name, state) }
+      : nothing;
   }),
   commands.ReviewReplica.decidedBy((world, { id }, { at }) => {
     const volume = world.get(volumes, id);
@@ -150,6 +153,7 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
 
 /** Records the directories that the node has set aside and, if it is the replica under promotion, whether it has unpacked its copy. */
 function recordHolderReport(
+  world: World,
   { id, row }: Volume,
   node: string,
   { leftovers, unpacked }: commands.HolderReport,
@@ -159,7 +163,8 @@ function recordHolderReport(
     ? []
     : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
   if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return changes;
-  return [...changes, unpacked === true ? events.VolumePromoted.of(id, {}) : events.VolumePromotionAbandoned.of(id, unpacked)];
+  if (unpacked !== true) return [...changes, events.VolumePromotionAbandoned.of(id, unpacked)];
+  return [...changes, events.VolumePromoted.of(id, volumeFailsOver(world, id) ? { isFailover: true } : {})];
 }
 
 /**

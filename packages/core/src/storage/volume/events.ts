@@ -41,7 +41,12 @@ export const VolumePromotionOrdered = defineEvent({
   type: "VolumePromotionOrdered",
   fields: { lossMs: Index, generation: Index },
 });
-export const VolumePromoted = defineEvent({ ...first, type: "VolumePromoted", fields: {} });
+/** `isFailover`: the volume has `failover`, which needs level 8. */
+export const VolumePromoted = defineEvent({
+  ...first,
+  type: "VolumePromoted",
+  fields: { isFailover: Schema.optionalKey(Schema.Boolean) },
+});
 export const VolumePromotionAbandoned = defineEvent({
   ...first,
   type: "VolumePromotionAbandoned",

@@ -1,6 +1,6 @@
 /** What an operator must know of a volume with `failover`: that it would not fail over now, and that it has left writes behind. */
 import { fencings } from "../../fencing/levels/state.ts";
-import type { Condition } from "../../kernel/condition.ts";
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { failoverMarginMs } from "../../workloads/spec/failover.ts";
 import { placementFailsOver, volumeFailsOver } from "../failover/automatic.ts";
@@ -9,6 +9,7 @@ import { asideTimeOf } from "../job/limits.ts";
 import { replicationOf } from "./replicas.ts";
 import type { VolumeRow } from "./row.ts";
 import { volumes, type Volume } from "./state.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 
 export const failoverUnready: Condition<VolumeRow> = {
   name: "failover-unready",
@@ -33,21 +34,31 @@ export const failoverUnready: Condition<VolumeRow> = {
 
 export const failedOver: Condition<VolumeRow> = {
   name: "failed-over",
-  about: "a node has returned after a failover, and keeps writes that the volume lacks",
+  about: "after a failover, a node keeps writes that the volume lacks",
   severity: "warning",
   forMs: 0,
   effect: "data",
-  check({ promoted, leftovers }, id, world) {
-    if (promoted === null || !volumeFailsOver(world, id) || !isResponding(world, promoted.from)) return null;
-    const folders = leftovers.find(({ node }) => node === promoted.from)?.folders;
-    const folder = folders?.findLast((each) => asideTimeOf(each) !== undefined);
-    if (folder === undefined) return null;
-    return {
-      summary: `volume ${id} has failed over; ${promoted.from} keeps its data, with the last writes before that, in ${folder}`,
-      next: { when: "take what you need and delete it there; or, to go back to it, see", command: `aether volume show ${id}` },
-    };
-  },
+  check: (row, id, world) =>
+    row.failedOverFrom?.flatMap((node) => describeLastWrites(world, { id, row }, node) ?? []).at(-1) ?? null,
 };
+
+function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row">, node: string): Finding | null {
+  if (!isResponding(world, node)) {
+    // A silent host of one's own has its alerts. In a cloud the operator must learn why healing leaves the machine.
+    if (world.get(cloudInstances, node)?.row.state !== "enrolled") return null;
+    return {
+      summary: `volume ${id} has failed over; the machine of ${node} has the last writes before that, and is not replaced by itself`,
+      next: { when: "start that machine to get them; or, to give them up", command: `aether node replace ${node}` },
+    };
+  }
+  const folders = row.leftovers.find((each) => each.node === node)?.folders;
+  const folder = folders?.findLast((each) => asideTimeOf(each) !== undefined);
+  if (folder === undefined) return null;
+  return {
+    summary: `volume ${id} has failed over; ${node} keeps its data, with the last writes before that, in ${folder}`,
+    next: { when: "take what you need and delete it there; or, to go back to it, see", command: `aether volume show ${id}` },
+  };
+}
 
 const copyAgeMaxMs = (world: World, id: string): number => (replicationOf(world, id)?.maxLossMs ?? 0) - failoverMarginMs;
 

@@ -57,6 +57,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly promoted: Promotion | null;
   /** Data that former primaries and replicas have set aside. `folders` is null until the node has learnt that it lost its role. */
   readonly leftovers: readonly { readonly node: string; readonly folders: readonly string[] | null }[];
+  /** The nodes that a failover has left with the last writes, until each reports that it has nothing set aside. */
+  readonly failedOverFrom?: readonly string[];
 }
 
 interface Promotion {

@@ -21,6 +21,7 @@ import {
 import type { DrbdEvent } from "../drbd/events.ts";
 import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot } from "../drbd/state.ts";
 import type { DrbdSet, VolumeRow } from "./row.ts";
+import { asideTimeOf } from "../job/limits.ts";
 
 export type Volume = Stored<VolumeRow>;
 
@@ -262,11 +263,12 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
         node: replica?.node ?? row.node,
         promoted: row.promotion,
         leftovers: leftoversWith(row, row.node, null),
+        ...(event.isFailover === true && { failedOverFrom: [...new Set(row.failedOverFrom).add(row.node)].slice(-leftoversMax) }),
       };
     case "VolumePromotionAbandoned":
       return { ...row, index, promotion: null, replica: replica && { ...replica, unpackFault: event.fault } };
     case "VolumeLeftoversReported":
-      return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
+      return withReportedLeftovers(row, event.node, event.folders);
     case "VolumeRestored":
       return { ...restoredOn(withOneCopy(row), event.node), index, used: true, wanted: "kept" };
     case "VolumeReclaimed":
@@ -294,6 +296,12 @@ function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch
     return { ...row, index, node, promoted, drbd: withOnly(row.drbd, node, "outdated", index) };
   const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
   return { ...withOneCopy(row), ...unreplicated, index, node, leftovers, promoted };
+}
+
+function withReportedLeftovers(row: VolumeRow, node: string, folders: readonly string[]): VolumeRow {
+  const reported = { ...row, leftovers: leftoversWith(row, node, folders) };
+  if (row.failedOverFrom === undefined || folders.some((folder) => asideTimeOf(folder) !== undefined)) return reported;
+  return { ...reported, failedOverFrom: row.failedOverFrom.filter((other) => other !== node) };
 }
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {

@@ -8,11 +8,19 @@ import { isProvided } from "@aether/core/internal/fencing/levels/state";
 import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { VolumeBound, VolumeReleased } from "@aether/core/internal/storage/volume/events";
+import {
+  VolumeBound,
+  VolumePromoted,
+  VolumeReleased,
+  VolumeReplicaAssigned,
+  VolumeUsed,
+} from "@aether/core/internal/storage/volume/events";
 import { cluster, type FleetWorld } from "../../maintenance/provisioning/testing/fleet-world.ts";
 import { aws, hetzner, nodesAt, settle, vendors, worldOf } from "../../maintenance/provisioning/testing/vendors.ts";
 import { CloudFenceDevice } from "./cloud-device.ts";
 import { FenceLevelRun } from "./level-run.ts";
+import { failedOver } from "@aether/core/internal/storage/volume/failover-conditions";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 
 const never = new AbortController().signal;
 const volume = VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null });
@@ -120,6 +128,26 @@ describe("healing", () => {
     expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
     apply(world, VolumeReleased.of(volume.id, {}));
     await lead(world);
+    expect(world.rowOf("a1")?.attempt).toBe(2);
+  });
+
+  it("leaves the machine that a volume has failed over from, until a person names the volume", async () => {
+    const world = await withAgents(await worldOf(hetzner(5), ["fsn1"], undefined, 8), "a1");
+    const { id } = volume;
+    lose(world, "a1");
+    apply(world, volume, VolumeUsed.of(id, {}));
+    // A second failover does not lift the protection.
+    for (const node of ["a2", "a3"])
+      apply(world, VolumeReplicaAssigned.of(id, { node, incarnation: 1 }), VolumePromoted.of(id, { isFailover: true }));
+    await lead(world);
+    expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
+    const finding = failedOver.check(world.world.get(volumes, id)!.row, id, world.world, 0);
+    expect(finding).toMatchObject({ next: { command: "aether node replace a1" } });
+
+    const replace = { type: "ReplaceInstance", id: "a1", attempt: 1 };
+    expect(world.submitAs(replace)).toMatchObject({ rejection: { message: expect.stringContaining("the last writes") } });
+    expect(world.submitAs({ ...replace, confirmVolumes: [id] }).ok).toBe(true);
+    await lead(world, 10);
     expect(world.rowOf("a1")?.attempt).toBe(2);
   });
 

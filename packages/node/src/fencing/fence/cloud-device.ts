@@ -9,7 +9,7 @@ import {
   type CloudInstanceRow,
 } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { volumesOn } from "@aether/core/internal/cluster/member/removal-risks";
+import { volumesErasedWith } from "@aether/core/internal/cluster/member/removal-risks";
 import type { Effect } from "effect/Effect";
 import { ask } from "../../cluster/provider/ask.ts";
 import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
@@ -85,7 +85,7 @@ export class CloudFenceDevice implements FenceDevice {
     if (cause === "healing" && this.#row?.agent === undefined && (await isAwake(address)))
       throw new Error(`its daemon answers at ${address}, so it is alive; its log tells why the leader does not hear it`);
     if (canStop !== false) return this.#call(compute.power(id, "stop-hard"));
-    const [volume] = volumesOn(world, this.#node);
+    const [volume] = volumesErasedWith(world, this.#node);
     const cannotStop = `machine ${id} cannot be stopped, only deleted`;
     if (volume !== undefined) throw new Error(`${cannotStop}, and it has the only copy of volume ${volume}`);
     if (cause === null) throw new Error(`${cannotStop}; to delete it: aether fence start ${this.#node} --reason TEXT`);

@@ -12,6 +12,8 @@ import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
 import { rehearseOn } from "../../monitoring/rehearsal/testing/rehearse-on.ts";
 import { fenceController } from "./controller.ts";
+import { formatStakes } from "@aether/core/internal/storage/consent/text";
+import { findStakesOfDisk } from "@aether/core/internal/storage/consent/volume";
 
 const id = "db.0.data";
 const service = (name: string, more = ""): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\n${more}\n`;
@@ -84,6 +86,21 @@ describe("a lost node", () => {
     expect(servers.finding(failedOver)).toMatchObject({ summary: expect.stringContaining(folder) });
     await servers.reportVolume("a1", {});
     expect([servers.where("db"), servers.finding(failedOver)]).toEqual([["a2 running"], null]);
+  });
+
+  it("has the last writes at stake until a person deletes them, also if the file drops the setting", async () => {
+    const servers = await Servers.running();
+    const listStakes = () => formatStakes(findStakesOfDisk(servers.world, "a1"));
+    const lastWrites = [`the last writes to volume ${id} before its failover are deleted; only a1 has them`];
+    await servers.lose();
+    await servers.reportVolume("a2", { unpacked: true });
+    await servers.deploy(database);
+    expect(listStakes()).toEqual(lastWrites);
+    await servers.contact("a1", "reachable");
+    await servers.reportVolume("a1", { leftovers: [`/volumes/${id}@aside-20270102T070000.000Z`] });
+    expect(listStakes()).toEqual(lastWrites);
+    await servers.reportVolume("a1", { leftovers: [`/volumes/${id}@replica`] });
+    expect(listStakes()).toEqual([]);
   });
 
   it("keeps the work that has not chosen failover", async () => {
