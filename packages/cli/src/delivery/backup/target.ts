@@ -108,7 +108,9 @@ export function findCause(jobs: readonly JobShown[]): string | undefined {
 export const countText = ({ length }: readonly unknown[]): string => (length === 1 ? "1 volume" : `${length} volumes`);
 
 export const leftOutText = ({ leftOut }: SetsShown, consequence: string): string =>
-  leftOut.length === 0 ? "" : `warning: ${consequence} ${leftOut.join(", ")}, which no [backup] covers\n`;
+  leftOut.length === 0
+    ? ""
+    : `warning: ${consequence} ${leftOut.join(", ")}, which no [backup] covers, or which are backed up one by one\n`;
 
 export const partialHint = (name: string): string =>
   `restore again: aether app restore ${name}; or start the instances on the data as it is: aether app restore ${name} --accept-partial`;

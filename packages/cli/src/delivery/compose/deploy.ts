@@ -43,7 +43,7 @@ export function readComposeBlueprint(
 export function prepareProject(
   input: ComposeInput,
   shell: Shell,
-  isSwitched: (flag: "label-routes" | "start-empty") => boolean,
+  isSwitched: (flag: "label-routes" | "start-empty" | "force") => boolean,
   findImages = readImages,
 ): ComposeBlueprint {
   let imported = orRefuse(() => convertDraft(input));
@@ -52,7 +52,15 @@ export function prepareProject(
   const convert = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
     const cluster = await readClusterState(api, draft, ownTenant);
     isNew = cluster.specs.size === 0;
-    const target = orRefuse(() => reviseDraft({ input, draft: imported, cluster, addsLabelRoutes: isSwitched("label-routes") }));
+    const target = orRefuse(() =>
+      reviseDraft({
+        input,
+        draft: imported,
+        cluster,
+        addsLabelRoutes: isSwitched("label-routes"),
+        restartsAll: isSwitched("force"),
+      }),
+    );
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
     const images = levelSupports(cluster.featureLevel, "processors")
       ? await findImages(locateBlueprint(target.draft), shell, { api, tenant: draft.tenant ?? ownTenant })

@@ -55,8 +55,55 @@ it("a file of the node gets a remedy that fits it", () => {
   expect(convert("volumes: [/srv/aether-app/config.yml:/config.yml]").told).toContain("looks like a file");
 });
 
-it("a global service has at most one instance on a node", () => {
-  expect(convert("deploy: { mode: global }").web?.spread).toEqual({ by: "node", strict: true });
+it("a global service is a daemon, with a volume on each node", () => {
+  expect(convert("deploy: { mode: global }, volumes: [data:/a]").web).toMatchObject({
+    type: "daemon",
+    template: { volumes: [{ name: "data" }] },
+  });
+});
+
+it("ulimits and groups are carried over", () => {
+  expect(
+    convert("ulimits: { memlock: -1, nofile: { soft: 10, hard: 20 } }, group_add: [video, 109]").web?.template.container,
+  ).toMatchObject({
+    ulimits: { memlock: -1, nofile: { soft: 10, hard: 20 } },
+    groups: ["video", "109"],
+  });
+});
+
+const reserving = (request: string): string =>
+  `deploy: { resources: { reservations: { devices: [{ capabilities: [gpu], ${request} }] } } }`;
+
+it.each([
+  ["gpus: all", ["nvidia.com/gpu=all"]],
+  ["gpus: [{ count: 2 }]", ["nvidia.com/gpu=0", "nvidia.com/gpu=1"]],
+  ['devices: ["nvidia.com/gpu=0:1", /dev/dri]', ["nvidia.com/gpu=0:1"]],
+  [reserving("driver: nvidia, device_ids: [GPU-3a]"), ["nvidia.com/gpu=GPU-3a"]],
+  [reserving("driver: cdi, device_ids: [example.com/card=one]"), ["example.com/card=one"]],
+])("%s asks for devices by their CDI names", (keys, names) => {
+  expect(convert(keys).web?.template.container?.cdiDevices).toEqual(names);
+});
+
+it.each(["service:my_vpn", "container:tunnel"])("with %s a service waits for a VPN, which does not wait for its port", (mode) => {
+  const others = 'my_vpn: { image: vpn, container_name: tunnel, ports: ["8080:8080"] }';
+  const { web, other } = convert(`network_mode: "${mode}", expose: [8080], depends_on: [my_vpn]`, { others });
+  expect(web?.template).toMatchObject({ container: { networkOf: "my-vpn" }, ports: [], waitFor: ["my-vpn"] });
+  expect(other?.template.container?.sharesNetwork).toBe(true);
+  expect(other?.template.health ?? other?.template.readiness).toBeUndefined();
+});
+
+it.each([
+  ["ulimits: { files: 1 }", "", ":2: services.web.ulimits: there is no limit files"],
+  ["ulimits: { nofile: { soft: -1, hard: 5 } }", "", "above the hard one"],
+  ["group_add: [keep-groups]", "", ":2: services.web.group_add"],
+  ["gpus: [{ driver: other }]", "", "write its CDI name"],
+  ["deploy: { mode: global, replicas: 2 }", "", ":2: services.web.deploy.replicas"],
+  ["network_mode: service:gone", "", ":2: services.web.network_mode: web is in the network of gone, which is not there"],
+  ["network_mode: service:vpn, ports: [80]", "", "publish it in vpn"],
+  ["network_mode: service:vpn", "scale: 2", ":3: services.vpn.scale: vpn shares its network, so it has one instance"],
+  ["network_mode: service:vpn", "network_mode: host", "cannot be passed on"],
+])("%s is refused beside a service with {%s}", (keys, ofVpn, message) => {
+  expect(() => convert(keys, { others: `vpn: { image: vpn, ${ofVpn} }` })).toThrow(message);
 });
 
 it("a web service with uploads is told the setting that avoids its outage", () => {

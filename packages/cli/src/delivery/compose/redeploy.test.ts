@@ -228,3 +228,20 @@ it("--strategy takes a filled bind as a copy, and skips a database", () => {
     db: "immediate",
   });
 });
+
+it("ulimits restart no service that runs without them, and are left out for a tenant and in an older cluster", async () => {
+  const keys = "ulimits: { nofile: 4096 }";
+  const earlier = await deployWeb(keys, { featureLevel: 8 });
+  expect([earlier.web.ulimits, earlier.web.labels, earlier.told]).toEqual([
+    undefined,
+    undefined,
+    expect.stringContaining("--force"),
+  ]);
+  const { labels } = (await deployWeb(keys, { featureLevel: 8 }, {}, "force")).web;
+  expect((await deployWeb(keys, { featureLevel: 8, labels })).web.ulimits).toEqual({ nofile: 4096 });
+  for (const cluster of [
+    { featureLevel: 8, labels, tenant: "acme" },
+    { featureLevel: 7, labels },
+  ])
+    expect((await deployWeb(keys, cluster)).told).toContain("ulimits is left out");
+});

@@ -10,6 +10,7 @@ import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { describeLimits } from "@aether/core/internal/workloads/spec/limits";
 import { listHostAccess } from "@aether/core/internal/workloads/spec/privileges";
 import { unlessOnlyTagIsMissing, withImageTag } from "@aether/core/internal/workloads/spec/image-tag";
+import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
 
 type Facts = Readonly<Record<string, string | undefined>>;
 
@@ -58,6 +59,10 @@ function containerText(container: NonNullable<Template["container"]>): string {
     capabilities.map((name) => `with ${name}`),
     pairs(sysctls),
     devices.map(({ source }) => `device ${source}`),
+    (container.cdiDevices ?? []).map((name) => `device ${name}`),
+    (container.groups ?? []).map((name) => `group ${name}`),
+    listUlimits({ container }).map(({ name, soft, hard }) => `ulimit ${name}=${soft}:${hard}`),
+    container.networkOf === undefined ? [] : `in the network of ${container.networkOf}`,
     tmpfs.map(({ path }) => `tmpfs ${path}`),
     container.requireVolumes ? "requires volumes" : [],
     container.peerGroup === undefined ? [] : `peer of ${container.peerGroup}`,

@@ -12,6 +12,7 @@ import { bindBlueprint, type BoundBlueprint, type BoundService } from "./bind-bl
 import type { DeployApplication } from "./commands.ts";
 import { services } from "./state.ts";
 import { bindVolumes } from "./volume-binding.ts";
+import { findNetworkSharingFault } from "../release/shared-networks.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
@@ -29,8 +30,8 @@ export function admitBlueprint(world: World, context: DecideContext, given: Depl
   if (refusal !== null) return refusal;
   const command = bindBlueprint(world, context.actor, written);
   if ("rejected" in command) return command;
-  const excess = limitRefusal(world, command);
-  if (excess !== null) return excess;
+  const unfit = limitRefusal(world, command) ?? networkSharingRefusal(command);
+  if (unfit !== null) return unfit;
 
   const constrained: BoundService[] = [];
   for (const service of command.services) {
@@ -72,6 +73,20 @@ function applicationRefusal(world: World, { actor }: DecideContext, command: Dep
   if (row !== undefined && row.stage !== null && stage === undefined)
     return reject("conflict", `${id} runs with the stage ${row.stage}`, `add --stage ${row.stage}`);
   return null;
+}
+
+/** It compares ids, so that no name can lead into the network of another application. */
+function networkSharingRefusal({ services: declared, jobs = [] }: BoundBlueprint): Rejection | null {
+  const parts = [
+    ...declared.map(({ name, content, settings }) => ({
+      name,
+      spec: content.spec,
+      instances: settings.scaling?.max ?? settings.instances,
+    })),
+    ...jobs.map(({ name, spec }) => ({ name, spec, instances: spec.replicas })),
+  ];
+  const [fault] = parts.flatMap((part) => findNetworkSharingFault(part, parts) ?? []);
+  return fault === undefined ? null : reject("invalid", fault.message, fault.hint);
 }
 
 /** The limits are checked only if the blueprint adds a service. */

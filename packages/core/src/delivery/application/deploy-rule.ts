@@ -64,6 +64,8 @@ import { takeOverEvents } from "./volume-binding.ts";
 import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 import { forgetEarlierHolder } from "./reused-id.ts";
 import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
+import { countWanted } from "./per-node.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -123,7 +125,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     action === "release" ? floorWarnings(world, declared, row) : [],
   );
   const answer: DeployPlan = {
-    services: changes.map((change) => showChange(command.id, change)),
+    services: changes.map((change) => showChange(world, command.id, change)),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
     replaced: replaced.map(({ id }) => id),
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
@@ -219,6 +221,7 @@ function serviceRefusal(world: World, context: DecideContext, command: Deploy, c
   const { name, content, settings } = declared;
   const nameConflict = nameRefusal(world, context, command, change);
   if (nameConflict !== null) return nameConflict;
+  if (content.spec.type === "daemon" && !supports(world, "perNodeServices")) return refuseFeature("perNodeServices");
   const fault = declarationFault(declared, command.tenant);
   if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
 
@@ -263,8 +266,10 @@ function declarationFault({ settings, content }: DeclaredService, tenant: string
   if (faultOfSteps !== undefined) return faultOfSteps;
   const [faultOfPath] = routes.filter(isHttp).flatMap(({ path }) => pathFault(path) ?? []);
   if (faultOfPath !== undefined) return faultOfPath.message;
-  if (spec.type !== "service" || spec.tenant !== tenant) return "its spec must be of a service of the application's tenant";
+  if (spec.type === "job" || spec.tenant !== tenant) return "its spec must be of a service of the application's tenant";
   if ((spec.application ?? spec.before ?? spec.shortName) !== undefined) return "only a job has application and before";
+  const hasOwnCount = settings.instances !== 1 || settings.minAvailable !== null || settings.scaling !== undefined;
+  if (spec.type === "daemon" && hasOwnCount) return "with per_node it has no instances, min_available or scaling";
   if ((settings.minAvailable ?? 0) > settings.instances) return "min_available is above instances";
   if (routes.length > 0 && spec.template.ports.length === 0) return "it has routes, but no port";
   const [faultOfPort] = routes.flatMap((route) =>
@@ -362,7 +367,7 @@ const candidateOfAction = { release: "new", "under-way": "under-way", amend: "no
  */
 const sizeOf = ({ row, declared, action }: Change) => sizeAfter(row, declared.settings, candidateOfAction[action]);
 
-function showChange(application: string, change: Change): DeployPlan["services"][number] {
+function showChange(world: World, application: string, change: Change): DeployPlan["services"][number] {
   const { declared, row, action, release, rollout } = change;
   return {
     name: declared.name,
@@ -370,8 +375,8 @@ function showChange(application: string, change: Change): DeployPlan["services"]
     action,
     deployment: action === "release" || action === "under-way" ? deploymentOf(change) : null,
     changes: row?.stable ? changedFields(row.stable, release) : [],
-    total: sizeOf(change).total,
-    totalBefore: row === undefined ? null : stableSizing(row).total,
+    total: countWanted(world, declared.name, release.spec, sizeOf(change).total),
+    totalBefore: row === undefined ? null : countWanted(world, declared.name, row.stable?.spec, stableSizing(row).total),
     rollout,
   };
 }

@@ -10,11 +10,12 @@ import { crashesMax, nameOf, statusText } from "./candidate-health.ts";
 import { isTakenBack } from "./jobs.ts";
 import type { ServiceShown } from "./shapes.ts";
 import type { Side } from "./sides.ts";
+import { isWithinSlots } from "./per-node.ts";
 
 /** Undefined unless an instance is in a crash loop, or has failed and is not started again. */
 export function findServiceFailure(world: World, sides: readonly Side[]): ServiceShown["failing"] {
   for (const { placements: all, size } of sides) {
-    const wanted = all.filter(({ row }) => Number(row.slot) < size).toSorted((a, b) => a.row.serial - b.row.serial);
+    const wanted = all.filter(({ row }) => isWithinSlots(row, size)).toSorted((a, b) => a.row.serial - b.row.serial);
     const newest = new Map(wanted.map((each) => [each.row.slot, each]));
     const failing = [...newest.values()].filter((each) => hasGivenUp(each) || isInCrashLoop(world, each));
     const shown = failing.find(({ row }) => row.lastLines !== undefined) ?? failing[0];

@@ -149,6 +149,7 @@ function listUsedFeatures(wanted: Wanted): readonly Feature[] {
   if (formerNames !== undefined) used.push("renames");
   if (Object.keys(originOf(wanted)).length > 0) used.push("applicationCopies");
   if (!release) return used;
+  if (release.spec.type === "daemon") used.push("perNodeServices");
   if (listReleaseControls(release).length > 0) used.push("routeControls");
   if (listPreflightKeys(release).length > 0) used.push("preflights");
   if (listRouteOptions(release).length > 0) used.push("routeOptions");

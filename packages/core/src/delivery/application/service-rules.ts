@@ -33,6 +33,8 @@ export function noService(world: World, caller: Identity, name: string): Rejecti
 export const serviceRules = [
   commands.ScaleService.decidedBy(
     withService(({ id, row }, { total, floor = row.floor, cause }, world, { actor }) => {
+      const fixed = fixedCountRefusal(world, { id, row }, total);
+      if (fixed !== null) return fixed;
       const least = row.settings.minAvailable ?? 0;
       if (Math.min(total, floor) < least)
         return reject(
@@ -90,6 +92,19 @@ export const serviceRules = [
     return { events: service === undefined ? [] : planService(world, service, at).events };
   }),
 ];
+
+function fixedCountRefusal(world: World, { id, row }: Pick<Service, "id" | "row">, total: number): Rejection | null {
+  const spec = (deploymentsOf(world, id, "open")[0]?.row.release ?? row.stable)?.spec;
+  const name = fullNameOf(world, id);
+  if (spec?.type === "daemon")
+    return reject(
+      "conflict",
+      `${name} has one instance on each node`,
+      `change its constraints, or stop it: aether app stop ${name}`,
+    );
+  if (spec?.template.container?.sharesNetwork !== true || total <= 1) return null;
+  return reject("conflict", `${name} shares its network, so it has one instance`, "scale the services in its network instead");
+}
 
 /** The release to go back to, which must have completed. After a restore into a new cluster no deployment is on record. */
 function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: number | undefined): ServiceRelease | null {

@@ -23,6 +23,7 @@ import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts"
 import { grantedAccess } from "../../workloads/host-grant/state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
+import { countWanted } from "./per-node.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -51,7 +52,7 @@ export function showService(world: World, service: Service, now: number): Servic
     version: stable?.version ?? null,
     previous: previous?.number ?? null,
     ready: sides.running.reduce((sum, { ready }) => sum + ready.length, 0),
-    total,
+    total: countWanted(world, service.id, sides.running.at(-1)?.release.spec, total),
     floor,
     scaled,
     ...showStops(world, service),
@@ -88,8 +89,10 @@ function findStopState(world: World, service: Service, { running }: Sides): Serv
 }
 
 function showStops(world: World, service: Service): Pick<ServiceShown, "stoppedInstances" | "order"> {
-  const { order, stoppedSlots = [], total } = service.row;
-  const stoppedInstances = stoppedSlots.filter((slot) => Number(slot) < total).map((slot) => `${service.id}.${slot}`);
+  const { order, stoppedSlots = [], total, stable } = service.row;
+  const stoppedInstances = stoppedSlots
+    .filter((slot) => stable?.spec.type === "daemon" || Number(slot) < total)
+    .map((slot) => `${service.id}.${slot}`);
   const waitsFor = order?.hasBegun === false ? (findTurnObstacle(world, service) ?? null) : null;
   return { ...(stoppedInstances.length > 0 && { stoppedInstances }), ...(order && { order: { kind: order.kind, waitsFor } }) };
 }

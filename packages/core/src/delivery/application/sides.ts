@@ -10,6 +10,7 @@ import { isStateful } from "../../scheduling/plan/careful-update.ts";
 import { hasFinished, isReady } from "../../workloads/placement/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service, ServiceRow } from "./state.ts";
+import { isWithinSlots, listExpectedNodes } from "./per-node.ts";
 
 export interface Side {
   readonly release: ServiceRelease;
@@ -110,7 +111,22 @@ function countSlots(service: ServiceRow, size: number): number {
 export const isStoppedIn = (service: ServiceRow, slot: string): boolean =>
   service.isStopped === true || isSlotStopped(service, slot);
 
-function computeSide(world: World, { id: service, row: serviceRow }: Service, release: ServiceRelease, wanted: number): Side {
+function computeSide(world: World, service: Service, release: ServiceRelease, wanted: number): Side {
+  const side = computeSideOfSize(world, service, release, wanted);
+  if (release.spec.type !== "daemon") return side;
+  const expected = listExpectedNodes(world, service.id, release.spec);
+  const nodes = new Set(expected.filter((node) => !isStoppedIn(service.row, node)));
+  // A release that no node has tried must not count as complete.
+  const size = expected.length === 0 ? side.size : nodes.size;
+  return { ...side, size, ready: side.ready.filter(({ row }) => nodes.has(row.slot)) };
+}
+
+function computeSideOfSize(
+  world: World,
+  { id: service, row: serviceRow }: Service,
+  release: ServiceRelease,
+  wanted: number,
+): Side {
   const slots = countSlots(serviceRow, wanted);
   const size = serviceRow.isStopped === true ? 0 : wanted;
   const workload = workloadName(service, release);
@@ -125,7 +141,7 @@ function computeSide(world: World, { id: service, row: serviceRow }: Service, re
   const side = { release, workload, size, slots, placements: unstopped, ready };
   if (!mayComplete(world, release) || replacesRunning(world, service, serviceRow.stable, side)) return side;
   const completed = unstopped.filter(
-    (each) => each.row.ended === "succeeded" && Number(each.row.slot) < slots && hasFinished(each, owner.run),
+    (each) => each.row.ended === "succeeded" && isWithinSlots(each.row, slots) && hasFinished(each, owner.run),
   );
   return {
     ...side,
@@ -156,6 +172,6 @@ export const hasCompleted = ({ ready, size }: Side): boolean =>
 
 /** One for each slot below `size`. An instance that has moved is left to its new placement. */
 export function newestReady(world: World, all: readonly Placement[], size: number): readonly Placement[] {
-  const ready = all.filter((each) => Number(each.row.slot) < size && isReady(world, each));
+  const ready = all.filter((each) => isWithinSlots(each.row, size) && isReady(world, each));
   return [...new Map(ready.toSorted((a, b) => a.row.serial - b.row.serial).map((each) => [each.row.slot, each])).values()];
 }

@@ -16,6 +16,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { newestReady, type Side } from "./sides.ts";
 import type { Service } from "./state.ts";
+import { isWithinSlots } from "./per-node.ts";
 
 /** How many removed workloads of each service are kept, for their logs. */
 const removedKept = 5;
@@ -55,7 +56,7 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
   const leaving = undrained(
     world,
     service,
-    active.filter((each) => Number(each.row.slot) >= size),
+    active.filter((each) => !isWithinSlots(each.row, size)),
   );
   const replicas = Math.max(size, ...leaving.map((each) => Number(each.row.slot) + 1));
   const { minAvailable } = row.settings;

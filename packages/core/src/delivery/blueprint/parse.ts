@@ -21,6 +21,8 @@ import type { Renames } from "../rename/commands.ts";
 import { readRenames } from "./renames.ts";
 import { shareVolumes } from "./volumes.ts";
 import { checkMounts } from "./mount-faults.ts";
+import { findNetworkSharingFault } from "../release/shared-networks.ts";
+import { toSpec } from "../../workloads/file/to-spec.ts";
 
 export interface Blueprint {
   readonly name: string;
@@ -136,6 +138,26 @@ function readBlueprint(
       requireUnique(`the route ${routeText(route)}`, ["services", at, "routes", place]);
   }
   const jobs = readJobs(reader, readList(reader, tree["jobs"], ["jobs"], "[[jobs]]", jobsMax), services, shared);
+  checkSharedNetworks(reader, { services, jobs });
   const copy = declareCopy(keys, names);
   return { name, tenant, ...(Object.keys(copy).length > 0 && { copy }), services, ...(jobs.length > 0 && { jobs }) };
+}
+
+function checkSharedNetworks(reader: WorkloadReader, { services, jobs = [] }: Pick<Blueprint, "services" | "jobs">): void {
+  const parts = [
+    ...services.map(({ name, workload, settings }, at) => {
+      return {
+        name,
+        spec: toSpec(workload.file, {}),
+        instances: settings.scaling?.max ?? settings.instances,
+        path: ["services", at],
+      };
+    }),
+    ...jobs.map(({ name, workload }, at) => ({ name, spec: toSpec(workload.file, {}), instances: 1, path: ["jobs", at] })),
+  ];
+  for (const part of parts) {
+    const fault = findNetworkSharingFault(part, parts);
+    const key = part.spec.template.container?.networkOf === undefined ? "share_network" : "network_of";
+    if (fault !== undefined) reader.fault([...part.path, key], fault.message, fault.hint);
+  }
 }

@@ -112,6 +112,12 @@ export const serviceKeys = {
     "How many run. A number from `aether app scale` stays until this key changes.",
   ),
   replicas: key(is.whole(0, totalMax), "3", "`1`", "Another spelling of `instances`."),
+  per_node: key(
+    is.truth,
+    "true",
+    "`false`",
+    "In place of `instances`: one runs on each node that matches, also on nodes that join later.",
+  ),
   min_available: key(
     is.whole(1, totalMax),
     "2",
@@ -146,7 +152,7 @@ export const jobKeys = {
 
 /** Keys of a workload file that a service does not have, with what to do instead. */
 export const foreignKeys: Readonly<Record<string, string>> = {
-  type: "a service keeps running; write jobs below [[jobs]], and run daemons with: aether run FILE",
+  type: "a service keeps running; write jobs below [[jobs]], and for a daemon per_node = true",
   schedule: "write a scheduled job below [[jobs]]",
   time_zone: "for the program's own time zone, set TZ in its environment",
   tenant: "move it to the top of the file",

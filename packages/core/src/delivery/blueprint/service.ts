@@ -64,7 +64,10 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
   // Routes that cannot be read bring their port all the same, or its lack would be reported too.
   const hasRoutes = routes.length > 0 || ["route", "routes"].some((key) => key in table && reader.isBroken([...path, key]));
-  const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
+  const tables = [
+    keys.per_node === true ? undefined : shared.scaling,
+    readScaling(reader, table["scaling"], [...path, "scaling"]),
+  ];
   const scaling = parseScaling(reader, shared.around, tables, {
     path,
     instances: writtenCount,
@@ -85,8 +88,8 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const filled = withDefaults(withFailover(ofWorkload, shared.failoverMs), hasRoutes, routes[0], shared);
-  const workload = readWorkload(reader, filled, path, shared.around);
+  const typed = keys.per_node === true ? asDaemon(reader, table, path, ofWorkload) : withFailover(ofWorkload, shared.failoverMs);
+  const workload = readWorkload(reader, withDefaults(typed, hasRoutes, routes[0], shared), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
 
   const spec = toSpec(workload.file, {});
@@ -138,6 +141,13 @@ function splitKeys(reader: WorkloadReader, table: Table, path: Path): { readonly
     else if (near !== key) reader.fault([...path, key], `${key} is not known`, `did you mean ${near}?`);
   }
   return { own, ofWorkload };
+}
+
+/** `table` is the service as it was written, and `workload` its part for the reader of workloads. */
+function asDaemon(reader: WorkloadReader, table: Table, path: Path, workload: Table): Table {
+  for (const key of ["instances", "replicas", "min_available", "scaling"].filter((each) => each in table))
+    reader.fault([...path, key], `a service with one instance on each node has no ${key}`, "leave one of the two out");
+  return { ...workload, type: "daemon" };
 }
 
 /** Adds a port for the routes, the shared environment, and a health check, without which an instance would get requests before it listens. */

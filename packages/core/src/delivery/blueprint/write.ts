@@ -65,7 +65,7 @@ function writeServiceKeys({ name, settings, content }: DeclaredService, version:
     name,
     // Without the key it would be the name of the artifact.
     version: version === "" && !hasSource ? undefined : version,
-    instances: settings.instances,
+    ...(content.spec.type === "daemon" ? { per_node: true } : { instances: settings.instances }),
     min_available: settings.minAvailable ?? undefined,
     in_place: (content.inPlace && inPlaceReason(content.spec) === undefined) || undefined,
     concurrency: content.concurrency || undefined,

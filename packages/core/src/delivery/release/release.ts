@@ -6,6 +6,7 @@ import { instancesMax, Route, Routing } from "../routing/spec.ts";
 import { ScalingPolicy } from "../scaling/policy.ts";
 import { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { Rollout } from "./rollout.ts";
+import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
 /** Short enough for "-r" and a number to fit the name of a workload. */
 export const ServiceName = matching(
@@ -56,20 +57,23 @@ export const deploymentId = (service: string, number: number): string => `${serv
 export const serviceOf = (deployment: string): string => deployment.slice(0, deployment.indexOf("."));
 
 /** Why two releases of this spec cannot run side by side. */
-export function inPlaceReason({
-  template: { volumes, singleton, stay, ports, container, peers },
-}: WorkloadSpec): string | undefined {
+export function inPlaceReason({ type, template }: WorkloadSpec): string | undefined {
+  const { volumes, singleton, stay, ports, container, peers } = template;
+  if (type === "daemon") return "has one instance on each node";
   if (volumes.length > 0) return "has volumes";
   if (peers !== undefined) return "has [peers]";
   if (singleton) return "is a singleton";
   if (stay === true) return "stays on its nodes";
   if (container?.hostNetwork === true) return "has its node's network";
+  if (hasSharedNetwork(template)) return "shares a network";
+  // Two releases may not fit into the memory of one card.
+  if (container?.cdiDevices !== undefined) return "has a CDI device";
   return ports.some(({ host }) => host !== undefined) ? "has a fixed port" : undefined;
 }
 
 /** Whether both releases can use the same instances. A difference in any other field needs no new ones. */
 export const runsTheSame = (a: Content, b: Content): boolean =>
-  a.inPlace === b.inPlace && isSameJson(a.spec.template, b.spec.template);
+  a.inPlace === b.inPlace && a.spec.type === b.spec.type && isSameJson(a.spec.template, b.spec.template);
 
 export const isSameContent = (a: Content, b: Content): boolean => isSameJson({ ...a, number: 0 }, { ...b, number: 0 });
 

@@ -18,6 +18,7 @@ interface Reach {
   readonly container?: {
     readonly capabilities?: readonly string[];
     readonly devices?: readonly unknown[];
+    readonly cdiDevices?: readonly string[];
     readonly privileged?: true;
     readonly hostNetwork?: true;
     readonly engineSocket?: string;
@@ -34,7 +35,7 @@ export function hostAccessOf({ kind, user, mounts, volumes, container }: Reach):
   if (container?.hostNetwork === true) return "the node's network";
   if (container?.engineSocket !== undefined) return "the socket of the node's container engine";
   if (mounts.length > 0) return "a mount of a node's folder";
-  if ((container?.devices ?? []).length > 0) return "a device of the node";
+  if ((container?.devices ?? []).length > 0 || container?.cdiDevices !== undefined) return "a device of the node";
   if (container?.capabilities?.some(isExtraCapability) === true) return "a further capability";
   return volumes.some(({ location }) => location !== undefined) ? "a volume with a location" : null;
 }

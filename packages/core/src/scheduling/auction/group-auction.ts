@@ -5,6 +5,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import type { Batch } from "./batch.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { findMismatch, portsOfGroup, type Group } from "../../storage/claim/volume-group.ts";
+import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
 /** Why a member of the group could not run on this node, whatever room it has, or null. */
 export function findGroupBar({ world, ledger }: Batch, group: Group | undefined, name: string): Reason | null {
@@ -12,7 +13,7 @@ export function findGroupBar({ world, ledger }: Batch, group: Group | undefined,
   if (group === undefined || node === undefined) return null;
   const unmet = findMismatch(group, node);
   if (unmet !== undefined)
-    return { reason: unmet.reason, detail: `${unmet.member.id} shares a volume, and cannot run on ${name}` };
+    return { reason: unmet.reason, detail: `${unmet.member.id} shares ${sharedBy(group)}, and cannot run on ${name}` };
   // A member's earlier release gives its port up when it is replaced.
   const isMembers = (port: string): boolean =>
     world.by(placements, "port", `${name}:${port}`).some(({ row }) => group.members.some(({ id }) => id === row.workload));
@@ -26,6 +27,9 @@ export function findGroupBar({ world, ledger }: Batch, group: Group | undefined,
 export function withGroupDetail(group: Group | undefined, tallies: readonly Tally[]): readonly Tally[] {
   if (group === undefined) return tallies;
   const names = group.members.slice(0, 4).map(({ id }) => id);
-  const detail = `for all instances of ${names.join(", ")}, which share a volume`;
+  const detail = `for all instances of ${names.join(", ")}, which share ${sharedBy(group)}`;
   return tallies.map((tally) => (tally.shortBy === undefined ? tally : { detail, ...tally }));
 }
+
+const sharedBy = ({ members }: Group): string =>
+  members.every(({ spec }) => hasSharedNetwork(spec.template)) ? "a network" : "a volume";

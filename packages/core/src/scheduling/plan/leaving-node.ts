@@ -7,9 +7,12 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, mayKeepWork } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { mayOverlap } from "./overlap.ts";
+import { findOwnerNode } from "./shared-network.ts";
 
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
+  // A side container follows the owner of its network.
+  if ((findOwnerNode(world, workload.row.spec) ?? row.node) !== row.node) return true;
   return row.moving || !mayKeepWork(world, row.node, workload.row.spec.constraints);
 }
 

@@ -6,6 +6,8 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { charged, sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
+import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
+import { templateOf } from "../../workloads/placement/decide.ts";
 
 /** Reasons for a failed auction that the next one may not have. */
 const transientReasons: ReadonlySet<string> = new Set(["late", "not-asked", "preemption"]);
@@ -17,6 +19,8 @@ const transientReasons: ReadonlySet<string> = new Set(["late", "not-asked", "pre
 export function mayOverlap(world: World, placement: Placement): boolean {
   const { exclusive, tenant, reservation } = placement.row;
   if (exclusive === true || !isReady(world, placement)) return false;
+  // A side container can be in only one network, and two of them would want the same ports there.
+  if (hasSharedNetwork(templateOf(world, placement.row) ?? {})) return false;
   if (tenant === undefined) return true;
   const withSecondPlacement = charged(sumAccount(world, "tenant", tenant), reservation);
   return quotaExcess(world, tenant, withSecondPlacement) === null;

@@ -28,6 +28,7 @@ import type { Successor } from "../../workloads/successor/state.ts";
 import { locateGroup } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, type Group } from "../../storage/claim/volume-group.ts";
 import { applicationOfSpec, volumeFullName } from "../../workloads/placement/volume-users.ts";
+import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -113,6 +114,8 @@ export function findPendingInstance(
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
   const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
   const { node, group } = locateInstance(world, spec, instance, data, successor);
+  const withoutOwner = findOwnerObstacle(world, spec, node);
+  if (withoutOwner !== null) return withoutOwner;
   const needs = group === undefined ? [] : [...needsOfGroup(world, group)];
   for (const entry of spec.template.volumes) {
     const volume = world.get(volumes, volumeIdOf(id, slot, entry));
@@ -159,6 +162,10 @@ function locateInstance(
     spec.type === "daemon" ? slot : (findHomeNode(world, spec, placements) ?? findTrialNode(world, spec, placements));
   const heldNode = ownNode === undefined ? successor?.row.node : undefined;
   const { node: groupNode, group } = dataNode === undefined ? locateGroup(world, spec, heldNode) : {};
+  const isAskedToMove = placements[0]?.row.moving === true;
+  const networkNode =
+    findOwnerNode(world, spec) ?? (group === undefined || isAskedToMove ? undefined : findSideNode(world, group));
+  if (networkNode !== undefined) return { node: dataNode ?? groupNode ?? networkNode, group: undefined };
   const node = spec.type === "daemon" ? slot : (dataNode ?? groupNode ?? ownNode);
   return { node, group };
 }

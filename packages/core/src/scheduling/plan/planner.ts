@@ -132,7 +132,10 @@ export class Planner {
     if (awaitsLeave(this.#world, this.#workload, instance)) return;
     // A workload wants no instances while it is stopped or removed, and a job wants none between its runs. One instance can be stopped too.
     if (!instance.inSpec || !wantsInstance(this.#workload.row, instance.slot)) {
-      for (const placement of instance.active) this.events.push(stopOrder(placement, "unwanted"));
+      // A service drains the instances that it gives up. It does not decide which nodes its daemon leaves, so these orders wait for the proxies.
+      const { type, service } = this.#workload.row.spec;
+      const orders = !instance.inSpec && type === "daemon" && service !== undefined ? this.takeDowns : this.events;
+      for (const placement of instance.active) orders.push(stopOrder(placement, "unwanted"));
       return;
     }
     const refusal = instance.finished === undefined ? this.#accessRefusal(this.#workload.row.spec.template) : null;

@@ -15,6 +15,7 @@ import { holdsUpDrain, localVolumesOf, migrationNeeds, migrationOf, whyImmovable
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
+import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
 /** Answers to the question `bid`, by node. */
 export type Answers = Readonly<Record<string, unknown>>;
@@ -101,6 +102,8 @@ function fullestFirst(world: World, answers: Answers): readonly string[] {
 
 /** The slots whose instances may move. There are none while the workload starts, updates, moves or lacks an instance. */
 function settledSlots(world: World, { id, row: { run, spec } }: Workload, now: number): ReadonlySet<string> {
+  // Services that share a network move only together, and with a gap.
+  if (hasSharedNetwork(spec.template)) return new Set();
   const all = world.by(placements, "workload", id);
   const live = all.filter(({ row }) => row.ended === null);
   const isSteady =

@@ -18,7 +18,7 @@ import { applicationVolumeIds, entryFor, isShared } from "../../workloads/spec/s
 import { successors, type SuccessorRow } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
-import { findGroup, volumesOfGroup, type Group } from "./volume-group.ts";
+import { findGroup, networkTiesOf, volumesOfGroup, type Group } from "./volume-group.ts";
 import {
   applicationOfSpec,
   entryOfUser,
@@ -40,7 +40,7 @@ export function locateGroup(
   spec: WorkloadSpec,
   heldNode?: string,
 ): { readonly node?: string; readonly group?: Group } {
-  const ids = applicationVolumeIds(spec.template);
+  const ids = [...applicationVolumeIds(spec.template), ...networkTiesOf(spec.service ?? "", spec.template)];
   const application = ids.length === 0 ? undefined : applicationOfSpec(world, spec);
   if (application === undefined) return {};
   const group = findGroup(world, application, ids);

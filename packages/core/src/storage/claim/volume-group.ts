@@ -1,6 +1,7 @@
 /**
  * The instances that must share a node, because they mount the same local volumes of their application
  * (docs/internals/storage/application-volumes.md). Such a *group* is closed: a member's other local volumes belong to it, and so do their users.
+ * Services that share a network are tied together in the same way.
  *
  * The group is read from what the application heads for, and not from the workloads that exist. A job that runs before a release is placed
  * while that service has no workload yet.
@@ -19,6 +20,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { mismatch, type Candidate } from "../../workloads/placement/eligibility.ts";
 import { reservationIn } from "../../workloads/capacity/ledger.ts";
+import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -52,16 +54,22 @@ export function membersOf(world: World, application: string): readonly Member[] 
 export const hasReleaseOnTrial = (world: World, { members }: Group): boolean =>
   members.some(({ id }) => deploymentsOf(world, id, "open").some(({ row }) => isForward(row.state)));
 
-/** The group that has one of these volumes. It has no members if none mounts them. */
-export function findGroup(world: World, application: string, volumeIds: readonly string[]): Group {
+/** Stands among the ids of volumes for the network that the service shares. Empty if it shares none. */
+export const networkTiesOf = (id: string, template: Template): readonly string[] =>
+  hasSharedNetwork(template) ? [`network of ${template.container?.networkOf ?? id}`] : [];
+
+/** The group that has one of these volumes or networks. It has no members if none has them. */
+export function findGroup(world: World, application: string, ties: readonly string[]): Group {
   const others = new Map(membersOf(world, application).map((member) => [member, localVolumesOf(world, member)]));
   const members: Member[] = [];
   const found = new Map<string, Entry>();
-  const reached = new Set(volumeIds);
+  const reached = new Set(ties);
   // The loop also visits what it adds to the set.
   for (const id of reached) {
     for (const [member, own] of others) {
-      if (!own.has(id)) continue;
+      const networks = networkTiesOf(member.id, member.spec.template);
+      if (!own.has(id) && !networks.includes(id)) continue;
+      for (const network of networks) reached.add(network);
       others.delete(member);
       members.push(member);
       for (const [ownId, entry] of own) {
@@ -73,10 +81,11 @@ export function findGroup(world: World, application: string, volumeIds: readonly
   return { members, volumes: found };
 }
 
-/** Empty unless the member mounts a local volume of the application, since only that ties all its instances to one node. */
+/** Empty unless the member mounts a local volume of the application or shares a network, since only that ties all its instances to one node. */
 function localVolumesOf(world: World, { id: workload, spec, instances }: Member): ReadonlyMap<string, Entry> {
   const local = new Map<string, Entry>();
-  if (spec.template.volumes.every(({ ofApplication }) => ofApplication === undefined)) return local;
+  const sharesNetwork = hasSharedNetwork(spec.template);
+  if (!sharesNetwork && spec.template.volumes.every(({ ofApplication }) => ofApplication === undefined)) return local;
   for (const declared of spec.template.volumes.filter((entry) => !isReader(entry))) {
     const slots = declared.ofApplication === undefined ? instances : 1;
     for (let slot = 0; slot < slots; slot++) {
@@ -85,7 +94,7 @@ function localVolumesOf(world: World, { id: workload, spec, instances }: Member)
       if (!isShared(entry.driver)) local.set(id, entry);
     }
   }
-  return [...local.values()].some(({ ofApplication }) => ofApplication !== undefined) ? local : new Map();
+  return sharesNetwork || [...local.values()].some(({ ofApplication }) => ofApplication !== undefined) ? local : new Map();
 }
 
 /** The group's volumes that exist. */
@@ -141,6 +150,8 @@ export function findMismatch({ members }: Pick<Group, "members">, node: Candidat
 
 /** Why these users of one local volume could never run on one node, or null. */
 export function whyNotOnOneNode(members: readonly Member[]): string | null {
+  const perNode = members.find(({ spec }) => spec.type === "daemon");
+  if (perNode !== undefined) return `${perNode.id} has an instance on each node`;
   for (const member of members.filter(({ instances }) => instances > 1)) {
     if (member.spec.spread?.strict === true) return `the instances of ${member.id} have a strict spread`;
     const [port] = portsOfGroup({ members: [member] });

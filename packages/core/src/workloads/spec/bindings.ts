@@ -7,7 +7,7 @@ import type { Template } from "./spec.ts";
 
 export type NameBinding = NonNullable<Template["bindings"]>[number];
 
-/** `uses` also stands for `wait_for` and `host_aliases`, whose names mean the same. */
+/** `uses` also stands for `wait_for`, `network_of` and `host_aliases`, whose names mean the same. */
 export type BoundKey = NameBinding["key"];
 
 /** The services that it waits for and does not use, so that no way to them is opened. */
@@ -26,8 +26,10 @@ export const listNeededServices = (template: Template): readonly string[] => lis
 export function listNames(template: Template): readonly { key: BoundKey; name: string }[] {
   const { volumes, container } = template;
   const sources = new Set(volumes.flatMap(({ from }) => from?.split(".", 1) ?? []));
+  const services = [...listNeededAddresses(template)];
+  if (container?.networkOf !== undefined && !services.includes(container.networkOf)) services.push(container.networkOf);
   return [
-    ...listNeededAddresses(template).map((name) => ({ key: "uses", name }) as const),
+    ...services.map((name) => ({ key: "uses", name }) as const),
     ...Array.from(sources, (name) => ({ key: "from", name }) as const),
     ...(container?.peerGroup === undefined ? [] : [{ key: "peer_group", name: container.peerGroup } as const]),
   ];
@@ -68,8 +70,12 @@ function replaceNames(template: Template, replace: (key: BoundKey, name: string)
     volumes: volumes.map((entry) =>
       entry.from === undefined ? entry : { ...entry, from: entry.from.replace(/^[^.]+/, (name) => replace("from", name)) },
     ),
-    ...(container?.peerGroup !== undefined && {
-      container: { ...container, peerGroup: replace("peer_group", container.peerGroup) },
+    ...(container && {
+      container: {
+        ...container,
+        ...(container.peerGroup !== undefined && { peerGroup: replace("peer_group", container.peerGroup) }),
+        ...(container.networkOf !== undefined && { networkOf: replaceService(container.networkOf) }),
+      },
     }),
     ...(uses && { uses: uses.map(replaceService) }),
     ...(waitFor && { waitFor: waitFor.map(replaceService) }),

@@ -2,11 +2,13 @@
 import * as Schema from "effect/Schema";
 import type { Fault } from "../../config/toml/file.ts";
 import { parseIp } from "../../kernel/ip.ts";
-import { HostName } from "./container.ts";
+import { HostName, ulimitNames } from "./container.ts";
 import { placedKeys } from "./keys/places.ts";
 import { containerRefusalOrder, inOrder } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
 import { limitsOf } from "./limits.ts";
+import { sharedNetworkFaults } from "./shared-network.ts";
+import { listUlimits, unlimited } from "./ulimits.ts";
 
 /** By a key of the file: its field in `container`. */
 const containerFields: Readonly<Record<string, string>> = inOrder(
@@ -61,11 +63,23 @@ export function* containerFaults(template: Template): Iterable<Fault> {
       "set it on the node; a container has net.*, fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
     );
   yield* hostAccessFaults(template);
+  yield* ulimitFaults(template);
+  yield* sharedNetworkFaults(template);
   const { memoryBytes } = limitsOf(template);
   // Its pages count as the instance's memory, which quotas and auctions know.
   for (const [at, { sizeBytes = 0 }] of tmpfs.entries())
     if (sizeBytes > memoryBytes && memoryBytes > 0)
       yield fault(["tmpfs", at, "size"], "a tmpfs is part of the instance's memory, and this one is larger", "raise memory");
+}
+
+function* ulimitFaults(template: Template): Iterable<Fault> {
+  for (const { name, soft, hard } of listUlimits(template)) {
+    const path = ["container", "ulimits", name];
+    if (!ulimitNames.includes(name))
+      yield { path, message: `there is no limit ${name}`, hint: `write one of ${ulimitNames.join(", ")}` };
+    else if (hard !== unlimited && (soft === unlimited || soft > hard))
+      yield { path, message: `the soft limit of ${name} is above the hard one`, hint: "raise hard" };
+  }
 }
 
 function* hostAccessFaults({ container = {}, ports, ownNetwork, internet }: Template): Iterable<Fault> {

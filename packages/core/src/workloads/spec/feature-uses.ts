@@ -74,6 +74,7 @@ function* usesOutsideTemplate(spec: WorkloadSpec): Iterable<FeatureUse> {
   if (spec.limitsRollouts !== undefined) yield use("rollouts", "a daemon's max_unavailable for rollouts");
   if (spec.imageTag !== undefined) yield use("imageTags", "the tag of an image");
   if (spec.service !== undefined) yield use("applications", "[[services]]");
+  if (spec.service !== undefined && spec.type === "daemon") yield use("perNodeServices", "per_node");
   if (spec.application !== undefined) yield use("applicationJobs", "[[jobs]]");
   if ((backup?.volumes?.length ?? 0) > plainVolumesMax)
     yield use("manyVolumes", `more than ${plainVolumesMax} volumes in [backup]`);

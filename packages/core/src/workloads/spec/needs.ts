@@ -26,6 +26,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...levelNeeds,
       ...mounts.map(({ source }) => `folder:${source}`),
       ...devicePaths(template).map((path) => `device:${path}`),
+      ...(template.container?.cdiDevices ?? []).map((name) => `cdi:${name}`),
       ...extraCapabilities(template).map((name) => `capability:${name}`),
       ...(template.processors === undefined ? [] : [`processor:${template.processors.join(",")}`]),
       ...listHostAccess(template).map((access) => `host-access:${access}`),

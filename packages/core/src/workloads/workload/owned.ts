@@ -11,6 +11,7 @@ import { services, type ServiceRow } from "../../delivery/application/state.ts";
 import type { Workload } from "../placement/instances.ts";
 import { mountsApplicationVolume } from "../spec/storage.ts";
 import { fullNameOf } from "../names/names.ts";
+import { hasSharedNetwork } from "../spec/shared-network.ts";
 
 type Owner = Stored<ServiceRow>;
 
@@ -68,6 +69,8 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
     );
   if (mountsApplicationVolume(spec.template))
     return reject("invalid", "only a service or job of an application mounts its volumes", "declare it in the blueprint");
+  if (hasSharedNetwork(spec.template))
+    return reject("invalid", "only the services of an application share a network", "declare both in one blueprint");
   const workload = world.get(workloads, id);
   const owner =
     (workload && (findOwningService(world, workload) ?? findOwningApplication(world, workload))) ?? serviceNamed(world, id);

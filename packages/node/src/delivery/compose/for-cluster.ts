@@ -10,6 +10,7 @@ import { markDeployLabels, runsWithoutDeployLabels } from "./deploy-labels.ts";
 import { fitLimits } from "./fit-limits.ts";
 import { toBlueprint, type ComposeInput, type Imported } from "./to-blueprint.ts";
 import { withholdLabelRoutes } from "./withheld-routes.ts";
+import { listEarlierServices } from "./earlier-services.ts";
 
 /** That of a new cluster. */
 export const usualNetwork: ClusterNetwork = { supports: () => true, isEnforcing: true, routed: [] };
@@ -25,6 +26,8 @@ export interface Target {
   readonly cluster: ClusterState;
   /** Labels make routes, although the project runs without them. */
   readonly addsLabelRoutes: boolean;
+  /** Every service gets a new release, so none needs to stay as an earlier converter made it. */
+  readonly restartsAll?: boolean;
 }
 
 /** Call it before the images are read: a project that runs without its `deploy.labels` keeps its proxy, which has an image too. */
@@ -39,7 +42,8 @@ export function convertForCluster(target: Target, described: ServiceImages): Imp
   const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
   const routed = [...cluster.routes].flatMap(([name, routes]) => (routes.length > 0 ? name : []));
-  const network = { supports, isEnforcing, routed, hostNetworkRemedy: findHostNetworkRemedy(target) };
+  const earlierServices = target.restartsAll === true ? [] : listEarlierServices(cluster);
+  const network = { supports, isEnforcing, routed, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
   const running = new Map(Array.from(cluster.specs, ([name, { template }]) => [name, template]));
   const destination = { volumes, running, lacksMountOptions: !supports("mountOptions"), isTenant };
   // A service keeps its volumes, also if its new image does not declare them.

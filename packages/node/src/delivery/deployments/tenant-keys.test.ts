@@ -48,6 +48,8 @@ describe("the keys of files", () => {
   const restricted: Readonly<Record<string, string>> = {
     "workload.capabilities": container('capabilities = ["NET_ADMIN"]'),
     "workload.sysctls": container('sysctls = { "net.core.somaxconn" = 9 }'),
+    "workload.ulimits": container("ulimits = { memlock = -1 }"),
+    "workload.cdi_devices": container('cdi_devices = ["nvidia.com/gpu=all"]'),
     "workload.privileged": container("privileged = true"),
     "workload.host_network": container("host_network = true"),
     "workload.engine_socket": container('engine_socket = "/var/run/docker.sock"'),

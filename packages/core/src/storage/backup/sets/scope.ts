@@ -33,7 +33,7 @@ interface Membership {
   readonly members: readonly Member[];
   /** The volumes of jobs that have not run in this cluster. No backup takes them, and a restore fills those that its set has. */
   readonly unfilled: readonly Member[];
-  /** The volumes that no backup policy covers, and the disks of machines. */
+  /** The volumes that no backup policy covers, those of a service with `per_node`, and the disks of machines. */
   readonly leftOut: readonly string[];
 }
 
@@ -67,7 +67,7 @@ export function listMembers(world: World, scope: Scope, takesPart = isCovered): 
   const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
   const isUnfilled = ({ volume, isOfJob }: Member): boolean => isOfJob === true && world.get(volumes, volume)?.row.used !== true;
   const { covered = [], others = [] } = Object.groupBy(distinct, ({ volume }) =>
-    takesPart(world, volume) ? "covered" : "others",
+    takesPart(world, volume) && !isOfOneNode(world, volume) ? "covered" : "others",
   );
   return {
     members: covered.filter((member) => !isUnfilled(member)),
@@ -83,6 +83,8 @@ function volumesOfRelease(world: World, service: Service, { id, row }: Workload)
     if (isReader(entry)) return [];
     const first = volumeIdOf(id, "0", entry);
     if (isApplicationVolume(world, first)) return [{ volume: first }];
+    if (row.spec.type === "daemon")
+      return world.by(volumes, "workload", id).flatMap((each) => (each.row.wanted === "kept" ? { volume: each.id } : []));
     return Array.from({ length: owner.instances }, (_, slot) => ({ volume: volumeIdOf(id, String(slot), entry), owner }));
   });
 }
@@ -93,6 +95,10 @@ function volumesOfJob({ id, row }: Workload): readonly Member[] {
     isReader(entry) ? [] : { volume: volumeIdOf(id, "0", entry), isOfJob: true },
   );
 }
+
+/** The own volumes of a service with `per_node` are backed up one by one. In a set, each node that is away would fail the whole. */
+const isOfOneNode = (world: World, volume: string): boolean =>
+  specOfVolume(world, volume)?.type === "daemon" && !isApplicationVolume(world, volume);
 
 const hasFiles = (world: World, volume: string): boolean => specOfVolume(world, volume)?.template.kind !== "vm";
 

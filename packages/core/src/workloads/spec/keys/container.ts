@@ -2,7 +2,16 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, matching, text } from "../../../kernel/fields.ts";
-import { Capability, DevicePath, DroppedCapability, HostName, SysctlValue } from "../container.ts";
+import {
+  Capability,
+  CdiName,
+  ContainerGroup,
+  DevicePath,
+  DroppedCapability,
+  HostName,
+  SysctlValue,
+  Ulimits,
+} from "../container.ts";
 import {
   field,
   free,
@@ -15,7 +24,7 @@ import {
   type WorkloadKeys,
   type WorkloadSection,
 } from "./declaration.ts";
-import { ArtifactFile, Path, Permissions, Words } from "./stored-values.ts";
+import { ArtifactFile, Name, Path, Permissions, Words } from "./stored-values.ts";
 import * as is from "./values.ts";
 
 export const PeerGroup = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "up to 63 small letters, digits and -");
@@ -76,6 +85,57 @@ export const containerKeys = {
     stored: field("template.container.sysctls", optional(Schema.Record(Schema.String, SysctlValue)), { omitted: {} }),
     tenants: withinPolicy(),
     feature: "containerSettings",
+  },
+  ulimits: {
+    ...key(
+      is.value(Ulimits, "a table of whole numbers, or of tables with soft and hard"),
+      "{ memlock = -1, nofile = { soft = 4096, hard = 65536 } }",
+      "the usual ones",
+      "Limits of its processes, in the units of setrlimit(2). -1 is no limit.",
+    ),
+    stored: field("template.container.ulimits", optional(Ulimits), { omitted: {} }),
+    tenants: operatorsOnly("ulimits"),
+    feature: "processSettings",
+  },
+  groups: {
+    ...key(
+      is.value(listOf(ContainerGroup, 32), "a list of at most 32 names or numbers of groups, in quotes"),
+      '["video", "109"]',
+      "none",
+      "Further groups of its user. A name must be in the image's `/etc/group`.",
+    ),
+    stored: field("template.container.groups", optional(listOf(ContainerGroup, 32)), { omitted: [] }),
+    tenants: free,
+    feature: "processSettings",
+  },
+  /** A CDI file can also mount the node's folders and run its programs, so a tenant's grant of devices does not cover these. */
+  cdi_devices: {
+    ...key(
+      is.value(listOf(CdiName, 16), "a list of at most 16 names of the form VENDOR/CLASS=NAME"),
+      '["nvidia.com/gpu=all"]',
+      "none",
+      "[GPUs and other devices](../guides/workloads/container-privileges.md#gpus) by their CDI names. Only nodes that have them bid.",
+    ),
+    stored: field("template.container.cdiDevices", optional(listOf(CdiName, 16)), { omitted: [] }),
+    tenants: operatorsOnly("a device by its CDI name"),
+    feature: "cdiDevices",
+  },
+  share_network: {
+    ...key(is.truth, "true", "`false`", "Other services of its application may name it in `network_of`."),
+    stored: field("template.container.sharesNetwork", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    feature: "sharedNetworks",
+  },
+  network_of: {
+    ...key(
+      is.name,
+      '"vpn"',
+      "a network of its own",
+      "It runs [in the network of this service](../guides/delivery/compose-networks.md#share-the-network-of-a-vpn) of its application.",
+    ),
+    stored: field("template.container.networkOf", optional(Name)),
+    tenants: free,
+    feature: "sharedNetworks",
   },
   require_volumes: {
     ...key(

@@ -30,7 +30,8 @@ export function buildWorkloadChecks(dataDir: string, work: NodeWork) {
     "read-only-volumes": () => tryOut("read-only-volumes", "process", "a process could not write to one"),
     containers: async (wanted: WantedPackages): Promise<Finding> => {
       const engine = chooseEngine(dataDir)?.name;
-      if (engine !== undefined) return tryOut("containers", "container", `${engine} has run a container`);
+      if (engine !== undefined)
+        return withCdiFiles(work, await tryOut("containers", "container", `${engine} has run a container`));
       const cause = findCause("containers", namesDocker(wanted.further) ? "docker" : "podman");
       return { state: "warning", ...cause, found: "neither podman nor Docker is installed" };
     },
@@ -67,6 +68,12 @@ async function checkFeature(
   if (outcome.state !== "failed") return { state: "passed", found };
   const cause = findCause(feature, chooseEngine(dataDir)?.name);
   return { state: "failed", ...cause, found: cause === undefined ? outcome.why : `${cause.found}: ${outcome.why}` };
+}
+
+async function withCdiFiles({ runtimes }: NodeWork, finding: Finding): Promise<Finding> {
+  if (finding.state !== "passed") return finding;
+  const fault = await (await runtimes.cdiDevices()).findFault();
+  return fault === undefined ? finding : { state: "warning", ...fault };
 }
 
 async function withAccelerator(dataDir: string, finding: Finding): Promise<Finding> {

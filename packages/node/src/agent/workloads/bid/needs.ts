@@ -41,9 +41,10 @@ const uncheckedMsMax = 10_000;
 const answersMax = 2_000;
 const lackCharsMax = 200;
 export const isNetworkNeed = (need: string): boolean => need === privateNetworkNeed || need === ownNetworkNeed;
-const isSlow = (need: string): boolean => /^(?:driver:|user:|isolation:|machine-|[^:]*$)/.test(need) && !isNetworkNeed(need);
+const isSlow = (need: string): boolean => /^(?:cdi:|driver:|user:|isolation:|machine-|[^:]*$)/.test(need) && !isNetworkNeed(need);
+const isTriedOut = (need: string): boolean => hasTrial(need) || need.startsWith("cdi:");
 /** A network's probe runs four programs, which a busy node does not finish within a bid. A start checks it again. */
-const isMetUntilProbed = (need: string): boolean => !hasTrial(need) && (isSlow(need) || need.startsWith("network:"));
+const isMetUntilProbed = (need: string): boolean => !isTriedOut(need) && (isSlow(need) || need.startsWith("network:"));
 
 export class Needs {
   readonly #clock: AgentClock;
@@ -82,7 +83,7 @@ export class Needs {
       asking: undefined,
     };
     this.#answers.set(need, answer);
-    const patienceMs = hasTrial(need) ? uncheckedTrialMsMax : uncheckedMsMax;
+    const patienceMs = isTriedOut(need) ? uncheckedTrialMsMax : uncheckedMsMax;
     if (answer.lack === uncheckedLack && this.#clock.now() >= answer.firstAskedAt + patienceMs)
       answer.lack = `its check of ${need} does not end`.slice(0, lackCharsMax);
     const probe = async (): Promise<Lack> => {
@@ -149,6 +150,8 @@ async function probeWithoutTrial(
       return (await stat(what).catch(() => null))?.isDirectory() === true ? null : `there is no folder ${what}`;
     case "device":
       return (await stat(what).catch(() => null)) === null ? `there is no device ${what}` : null;
+    case "cdi":
+      return (await runtimes.cdiDevices()).findLack(what);
     case "secret":
       return readSecret(what) === "" ? `the file secrets/${what} is empty` : null;
     case "port": {

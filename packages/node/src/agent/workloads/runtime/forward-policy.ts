@@ -6,11 +6,10 @@
  */
 import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
-import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import type { AgentPorts } from "../../ports.ts";
 import { chooseEngine } from "./container/engine-choice.ts";
-import { hasOwnInterface } from "./own-interface.ts";
+import { isInEngineNetwork } from "./own-interface.ts";
 import type { Task } from "./runtime.ts";
 import { runTool } from "./tool.ts";
 
@@ -112,7 +111,7 @@ export async function readBlockage(forwarded: Forwarded): Promise<Blockage | und
 }
 
 export async function listForwarded(dataDir: string, tasks: readonly Task[]): Promise<Forwarded> {
-  const hasContainers = tasks.some((task) => hasContainerNetwork(task.template) && !hasOwnInterface(task));
+  const hasContainers = tasks.some(isInEngineNetwork);
   const engine = hasContainers ? chooseEngine(dataDir)?.name : undefined;
   const hasPodman = engine === "podman";
   const machines = tasks.filter(({ nic, furtherNics }) => (nic ?? furtherNics) !== undefined);

@@ -6,6 +6,7 @@ import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
 import type { DiskDriver, KeptImages, ReadLogin, Runtime, Task } from "./runtime.ts";
 import { readHostState, trialMsMax, Trials, type Feature } from "./trials/trials.ts";
+import type { CdiDevices } from "./container/cdi.ts";
 
 type Maker<T> = (dataDir: string, launcher: Launcher, readLogin: ReadLogin, keptImages: KeptImages) => T | Promise<T>;
 type Makers<T> = Readonly<Record<string, Maker<T>>>;
@@ -29,6 +30,14 @@ const helpers: Makers<Pick<Runtime, "probe">> = {
   uefi: () => ({ probe: async () => (await import("./vm/firmware.ts")).probeUefi(false) }),
   "secure-boot": () => ({ probe: async () => (await import("./vm/firmware.ts")).probeUefi(true) }),
   tpm: async () => ({ probe: (await import("./vm/firmware.ts")).probeTpm }),
+};
+
+const devices: Makers<CdiDevices> = {
+  cdi: async (dataDir, launcher) => {
+    const { CdiDevices } = await import("./container/cdi.ts");
+    const { runTrial } = await import("./trials/run-trial.ts");
+    return new CdiDevices((cdiDevice) => runTrial({ dataDir, launcher, feature: "containers", cdiDevice }));
+  },
 };
 
 export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => template.vm?.engine ?? template.kind;
@@ -66,6 +75,7 @@ export class Runtimes {
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
   containers = (): Promise<Runtime> => this.#get(runtimes, "container");
+  cdiDevices = (): Promise<CdiDevices> => this.#get(devices, "cdi");
   /** `storage` is a volume's order, or its entry in a template. */
   driver = (storage: Storage): Promise<DiskDriver> =>
     storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);

@@ -5,8 +5,13 @@
 import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Task } from "./runtime.ts";
+import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 
 export const hasOwnInterface = ({ network }: Pick<Task, "network">): boolean => network !== undefined && network.link !== "host";
+
+/** Whether it is a container to which its engine gives an address. */
+export const isInEngineNetwork = (task: Task): boolean =>
+  hasContainerNetwork(task.template) && !hasOwnInterface(task) && task.template.container?.networkOf === undefined;
 
 /** The task with the address and the ports at which it answers. */
 export function atOwnAddress(task: Task): Task {

@@ -41,6 +41,8 @@ export interface Task extends NodeAssignment {
   };
   /** How its latest start was joined to the private network. */
   readonly network?: TaskNetwork;
+  /** With `network_of`: the run whose network its latest start has joined. */
+  readonly networkOwner?: NetworkOwner;
   /** The resolver that it got at its latest start. Absent: it has the node's own resolvers. */
   readonly resolver?: TaskResolver;
   /** The environment variables that describe the services that it uses, as of its latest start. */
@@ -53,6 +55,11 @@ export interface Task extends NodeAssignment {
   readonly group?: { readonly self: PeerIdentity; readonly isFounder: boolean; readonly peers: readonly PeerIdentity[] };
   /** The instances of each service with `[peers]` that it uses, as of its latest start. */
   readonly servicePeers?: Readonly<Record<string, readonly PeerIdentity[]>>;
+}
+
+/** Each run of a container has a new network, so `startAt` tells its runs apart. */
+export interface NetworkOwner extends Pick<Task, "id" | "folder"> {
+  readonly startAt: number;
 }
 
 /** `address` is a host name or an IP address, and stays the same wherever the instance runs. */

@@ -151,7 +151,7 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     hasEnded(task: Task): boolean;
   };
   /** Undefined for a task that the private network does not concern. */
-  readonly linksOf?: (task: Pick<Task, "network" | "nic" | "host">) => Promise<TaskLinks> | undefined;
+  readonly linksOf?: (task: Pick<Task, "network" | "nic" | "host" | "template">) => Promise<TaskLinks> | undefined;
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
   /** One check: it rejects with the reason. `signal` ends it. */
   readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;

@@ -1,6 +1,6 @@
 /** What a task's runner asks of the supervisor. */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import type { NodeAssignment } from "../runtime/runtime.ts";
+import type { NetworkOwner, NodeAssignment } from "../runtime/runtime.ts";
 import type { Slots } from "./slots.ts";
 
 /** An assignment means that the task is to run. `as-is`: start and stop nothing, as while the view is not settled after a recovery. */
@@ -16,6 +16,8 @@ export interface Supervision {
   isBlocked(id: string, assignment: Assignment): boolean;
   /** Why it must not start, if another machine with a copy of this node's disk may be running it. */
   copyDoubt?(assignment: Assignment): string | undefined;
+  /** The run on this node whose network a side container can join now. */
+  findNetworkOwner?(assignment: Assignment): NetworkOwner | undefined;
   onReleased(): void;
   onDeleted(id: string): void;
 }

@@ -20,6 +20,7 @@ import type { Supervision, Wanted } from "./supervision.ts";
 import { retryMs, TaskRunner } from "./task-runner.ts";
 import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "./view.ts";
 import { reportLink } from "../runtime/own-interface.ts";
+import { findNetworkOwner } from "./hooks/shared-network.ts";
 
 export const preparationsMax = 4;
 export const startsMax = 8;
@@ -57,6 +58,7 @@ export class Supervisor implements Work {
     startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
     copyDoubt: (assignment) => this.#copyDoubt(assignment),
+    findNetworkOwner: (assignment) => findNetworkOwner(assignment, this.#runners.values()),
     // No report changes, but the source of a migration waits for this before it deletes its copy.
     onReleased: () => [this.#wakeWaiting(), this.#ports.onChange()],
     onDeleted: (id) => this.#runners.delete(id),

@@ -30,6 +30,10 @@ const composeKeys = new Map(
     wait_for: ["depends_on"],
     host_aliases: ["links"],
     peer_names: ["container_name", "hostname", "networks"],
+    groups: ["group_add"],
+    cdi_devices: ["gpus", "deploy.resources.reservations.devices", "devices"],
+    network_of: ["network_mode"],
+    share_network: ["deploy", "scale"],
     host_network: ["network_mode"],
   }),
 );

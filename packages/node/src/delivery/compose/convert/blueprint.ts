@@ -21,7 +21,7 @@ import {
 import { Dependencies } from "./dependencies.ts";
 import { convertEnvironment } from "./environment.ts";
 import { convertCheck, type TcpPorts } from "./healthcheck.ts";
-import { convertProcessors, noteUnreadImages, settingsOf } from "./image-settings.ts";
+import { convertProcessors, keyOf, noteUnreadImages, runsAsBefore, settingsOf } from "./image-settings.ts";
 import { addImageVolumes } from "./image-volumes.ts";
 import { recogniseImage } from "./known-images.ts";
 import { addLabelledRoutes } from "./labels/routes.ts";
@@ -36,6 +36,10 @@ import { Storage } from "./storage.ts";
 import { convertHostAccess, hasHostNetwork, onHostPorts } from "./host-access.ts";
 import { convertResources, fillResources } from "./resources.ts";
 import { showNothing } from "./files.ts";
+import { convertCdiDevices } from "./cdi-devices.ts";
+import { convertProcessSettings } from "./process-settings.ts";
+import { findNetworkOwner, isNetworkOwner, refuseOwnPorts } from "./shared-network.ts";
+import { converterLabel } from "../earlier-services.ts";
 
 export interface Converted {
   readonly name: string;
@@ -93,6 +97,8 @@ export function convertProject(
       ...convertHostAccess(c, take, service),
       ...convertEnvironment(c, take, name, nameOf(key)),
       ...convertPrivileges(c, take),
+      ...convertCdiDevices(c, take),
+      ...convertProcessSettings(c, take, service, destination),
       ...own,
       ...convertStop(take, settingsOf(c, service)),
       ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
@@ -135,7 +141,8 @@ function convertLinks(project: Project, key: string, links: ReturnType<Dependenc
 /** In the private network a service needs no port for that. */
 function listReachable({ project, network }: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
   const hasPorts = (key: string) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined;
-  const hasAddress = (key: string) => network?.isEnforcing === true && tables.get(key)?.["host_network"] !== true;
+  const hasAddress = (key: string) =>
+    network?.isEnforcing === true && tables.get(key)?.["host_network"] !== true && tables.get(key)?.["network_of"] === undefined;
   return [...tables.keys()].filter((key) => hasPorts(key) || (hasAddress(key) && !jobs.includes(key)));
 }
 
@@ -179,6 +186,7 @@ function convertMembership(project: Project, key: string, application: string, i
   const isKnown = recogniseImage(project.services.get(key))?.dataPath !== undefined;
   return {
     require_volumes: isJob || isKnown ? undefined : true,
+    share_network: isNetworkOwner(project, key) || undefined,
     peer_group: application,
     peer_names: unlessEmpty(ownNamesOf(project, key).filter((alias) => alias !== serviceName(project, key))),
   };
@@ -191,20 +199,32 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
   const mode = deploy("mode");
   const instances = scalarText(deploy("replicas") ?? scale);
   const isGlobal = scalarText(mode) === "global";
-  if (mode !== undefined && isGlobal) {
-    const message = `${mode.place.key} gives at most one instance to a node, and does not follow the number of nodes`;
-    c.note("changed", mode.place, message, "as under docker compose there is one; for more, write x-aether: {instances: 3}");
-  } else if (mode !== undefined && scalarText(mode) !== "replicated")
+  if (mode !== undefined && !isGlobal && scalarText(mode) !== "replicated")
     c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, 'give it a workload file, with type = "job"');
-  const { isFromImage, ...declared } = convertPorts(c, take, service, mentioned);
-  const { ports, routes } = addLabelledRoutes(c, take, service, declared);
   return {
     instances: instances && Number(instances),
-    ...(isGlobal && { spread: "node", spread_strict: true }),
+    per_node: isGlobal || undefined,
+    ...convertListening(c, take, service, mentioned),
+    restart: convertRestart(c, take),
+    labels: runsAsBefore(c, service) || c.network?.supports("processSettings") === false ? undefined : { [converterLabel]: "8" },
+  };
+}
+
+/** Its ports, their routes, and its check. */
+function convertListening(c: Conversion, take: Take, service: Node, mentioned: readonly number[]): Table {
+  const owner = findNetworkOwner(c.project, service);
+  if (owner !== undefined) {
+    refuseOwnPorts(c, take, owner);
+    return convertCheck(c, take, service, "none");
+  }
+  const { isFromImage, ...declared } = convertPorts(c, take, service, mentioned);
+  const { ports, routes } = addLabelledRoutes(c, take, service, declared);
+  // The ports of a shared network may be those of a side container, which waits for its owner to be ready.
+  const tcpPorts = isNetworkOwner(c.project, keyOf(c, service)) ? "unsure" : classifyPorts(service, ports, isFromImage);
+  return {
     ports: unlessEmpty(hasHostNetwork(c, service) ? onHostPorts(ports) : ports),
     routes,
-    ...convertCheck(c, take, service, classifyPorts(service, ports, isFromImage)),
-    restart: convertRestart(c, take),
+    ...convertCheck(c, take, service, tcpPorts),
   };
 }
 
@@ -245,7 +265,8 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
 function notePauses(c: Conversion, tables: ReadonlyMap<string, Table>): void {
   const listOf = (value: unknown): readonly Table[] => (Array.isArray(value) ? value : []);
   for (const [key, service] of c.project.services) {
-    const { routes, volumes, ports, instances = 1 } = tables.get(key) ?? {};
+    const { routes, volumes, ports, instances = 1, per_node: isPerNode, share_network: isOwner } = tables.get(key) ?? {};
+    if (isPerNode === true || isOwner === true) continue;
     if (instances !== 1 || listOf(routes).length === 0 || listOf(volumes).length === 0) continue;
     // Instances that share a volume run on one node, where only one of them could have a fixed port.
     const hasFixedPort = listOf(ports).some(({ host }) => host !== undefined);

@@ -1,5 +1,5 @@
 /** What a service runs, and how: image, command, privileges and restarts. */
-import { isRemote } from "../read/long-form.ts";
+import { isCdiName, isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { literal, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
 
@@ -64,7 +64,8 @@ export function convertCommand(c: Conversion, take: Take): Table {
 
 export function convertPrivileges(c: Conversion, take: Take): Table {
   const names = (key: string) => unlessEmpty(textsOf(take(key)).map((name) => name.toUpperCase().replace(/^CAP_/, "")));
-  const devices = itemsOf(take("devices")).map((entry) => {
+  const byPath = itemsOf(take("devices")).filter((entry) => !isCdiName(textAt(entry, "source") ?? ""));
+  const devices = byPath.map((entry) => {
     const field = c.open(entry, "device");
     const source = scalarText(field("source"));
     const path = scalarText(field("target"));

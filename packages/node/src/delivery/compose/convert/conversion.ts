@@ -48,6 +48,8 @@ export interface ClusterNetwork {
   readonly isEnforcing: boolean;
   /** The application's services that have a route now. */
   readonly routed: readonly string[];
+  /** The services that stay as an earlier release has converted them: see ../earlier-services.ts. */
+  readonly earlierServices?: readonly string[];
   /** The labels of proxies make no routes: see ../withheld-routes.ts. */
   readonly withholdsLabelRoutes?: boolean;
   /** Set if the application may not have its nodes' network: what to do about that. */

@@ -8,6 +8,9 @@ import { serviceName } from "./names.ts";
 export const keyOf = ({ project }: Conversion, service: Node): string =>
   [...project.services].find(([, other]) => other === service)?.[0] ?? "";
 
+export const runsAsBefore = (c: Conversion, service: Node): boolean =>
+  c.network?.earlierServices?.includes(serviceName(c.project, keyOf(c, service))) === true;
+
 /** Undefined before the images are read. */
 export const imageOf = (c: Conversion, service: Node): ServiceImage | undefined =>
   c.images?.get(serviceName(c.project, keyOf(c, service)));

@@ -4,10 +4,10 @@
  */
 const refused: Readonly<Record<string, string>> = {
   "service.pid service.ipc service.uts service.cgroup service.userns_mode":
-    "a container shares no namespace but its node's network; run it as a process",
+    "a container shares no namespace but a network; run it as a process",
   "service.volumes_from": "name the volumes in each service",
-  "service.runtime service.isolation service.credential_spec": "nodes run Linux containers with their engine's own runtime",
-  "service.gpus reservations.devices": "name the device's files in devices, such as /dev/dri",
+  "service.runtime service.isolation service.credential_spec":
+    "nodes run Linux containers with their engine's own runtime; for a GPU write gpus: all",
   "service.use_api_socket": "add /var/run/docker.sock:/var/run/docker.sock to its volumes",
   "service.provider service.models top.models": "run it as a service with an image",
   "service.post_start service.pre_stop": "do that in the image's entrypoint",
@@ -32,8 +32,7 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",
   "service.security_opt": "the engine's usual profiles hold; cap_drop and read_only are carried over",
-  "service.group_add": "write user: USER:GROUP",
-  "service.ulimits service.pids_limit limits.pids": "it has the engine's limits, and at most 8192 processes",
+  "service.pids_limit limits.pids": "it has at most 8192 processes",
   "service.memswap_limit service.mem_swappiness service.oom_kill_disable service.oom_score_adj reservations.*":
     "it has no swap, and goes last while it keeps to its mem_reservation",
   "service.cpu_count service.cpu_percent service.cpu_shares service.cpu_period service.cpu_quota": "write cpus",
@@ -75,5 +74,8 @@ export const serviceKeys = [
   ),
   "privileged",
   "mem_reservation",
+  "ulimits",
+  "group_add",
+  "gpus",
   ...[...byKey.keys()].flatMap((key) => /^service\.(.*)/.exec(key)?.[1] ?? []),
 ];

@@ -5,10 +5,12 @@ import type { Project } from "../read/project.ts";
 import { child, entriesOf, isTable, isTrue, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
 import { hasHostNetwork } from "./host-access.ts";
+import { serviceName } from "./names.ts";
+import { findNetworkOwner } from "./shared-network.ts";
 
 /** By their keys in the Compose file. */
-export function networksOf({ services }: Project, key: string): readonly string[] {
-  const service = services.get(key);
+export function networksOf(project: Project, key: string): readonly string[] {
+  const service = project.services.get(findNetworkOwner(project, project.services.get(key)) ?? key);
   if (textAt(service, "network_mode") === "none") return [];
   const listed = [...entriesOf(child(service, "networks")).keys()];
   return listed.length > 0 ? listed : [defaultNetwork];
@@ -40,6 +42,11 @@ export function checkNetworks(c: Conversion, networks: Node | undefined): void {
 export function convertNetworks(c: Conversion, key: string, service: Node, mentions: string): Table {
   const take = c.open(service, "service");
   if (hasHostNetwork(c, service)) return convertLookups(c, take);
+  const owner = findNetworkOwner(c.project, service);
+  if (owner !== undefined) {
+    const networks = networksOf(c.project, key).map((name) => nameOf(c.project, name));
+    return { network_of: serviceName(c.project, owner), networks, ...convertLookups(c, take) };
+  }
   checkMode(c, take("network_mode"));
   noteFixedAddresses(c, key, service, mentions);
   const isClosed = isInternal(c.project, key);
@@ -80,7 +87,7 @@ function checkMode(c: Conversion, mode: Node | undefined): void {
   const remedy =
     other === undefined
       ? "remove it, and name the network in networks"
-      : `each container has an address of its own: remove it, write ${other} in place of localhost, and move its ports here`;
+      : `make ${other} a service of this project, and write service:${other}`;
   c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, remedy);
 }
 

@@ -44,6 +44,9 @@ const withPath = (node: Node, field: string, origin: Origin): Node => {
 /** A Git repository or another URL, which the engine would fetch. */
 export const isRemote = (context: string): boolean => /^(?:[a-z][\w+-]+:\/\/|git@|github\.com\/)/.test(context);
 
+/** Such as `nvidia.com/gpu=0:1`, in which the colon separates nothing. */
+export const isCdiName = (source: string): boolean => /^[^/:]+\/[^/:]+=/.test(source);
+
 const forms: Readonly<Record<string, Form>> = {
   environment: pairs,
   labels: pairs,
@@ -173,7 +176,8 @@ function longVolume(node: Node): Node {
 
 function device(node: Node): Node {
   if (isTable(node)) return node;
-  const parts = (scalarText(node) ?? "").split(":");
+  const text = scalarText(node) ?? "";
+  const parts = isCdiName(text) ? [text] : text.split(":");
   const permissions = parts.length > 1 && /^[rwm]+$/.test(parts.at(-1) ?? "") ? parts.pop() : "rwm";
   return tableAt(node, Object.entries({ source: parts[0], target: parts[1] ?? parts[0], permissions }));
 }

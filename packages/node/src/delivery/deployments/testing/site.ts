@@ -22,6 +22,8 @@ import { makeLog } from "../../../base/process/log.ts";
 import { Runner } from "../../../cluster/runner/runner.ts";
 import { canaryAnalysisController } from "../canary-analysis-controller.ts";
 import { serviceController } from "../service-controller.ts";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 
 const tickMs = 100;
 
@@ -198,5 +200,13 @@ export class Site extends Market {
 export async function servingSite(text = serviceText(1)): Promise<Site> {
   const site = new Site();
   await site.deploy(text);
+  return site;
+}
+
+/** The cluster and both its agents have this feature level. */
+export function siteAtLevel(level: number): Site {
+  const site = new Site();
+  site.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(site.world), level })]);
+  for (const node of ["a1", "a2"]) site.reportAgent(node, { level });
   return site;
 }

@@ -25,6 +25,7 @@ import { precedenceOf } from "../contention.ts";
 import { bindEngineSocket } from "./engine-socket.ts";
 import { findSystemProgram, listSystemFolders } from "./system-programs.ts";
 import { trialMsMax, TrialTooSlow } from "../trials/trials.ts";
+import { sharedNetworkOptions } from "./podman-shared-network.ts";
 
 type Place = Pick<Task, "id" | "folder">;
 
@@ -118,6 +119,7 @@ export class PodmanEngine implements Engine {
 
   async #networkOptions(task: Task): Promise<readonly string[]> {
     if (task.template.container?.hostNetwork === true) return ["--network=host"];
+    if (task.networkOwner !== undefined) return sharedNetworkOptions(task.networkOwner);
     const namespace = task.network?.namespace;
     return namespace === undefined ? this.#networks.options(task, macAddress(task, "tenant")) : [`--network=ns:${namespace}`];
   }
@@ -156,9 +158,10 @@ export class PodmanEngine implements Engine {
   }
 
   /** The node's own `true` in a container like any other. It needs no image. */
-  async runTrial(): Promise<void> {
+  async runTrial(cdiDevice?: string): Promise<void> {
+    const name = cdiDevice === undefined ? "probe" : "device";
     // The agents of one computer share podman's names.
-    const task = { id: `probe-${hash("sha256", this.#dataDir).slice(0, 8)}`, folder: join(this.#dataDir, "podman-probe") };
+    const task = { id: `${name}-${hash("sha256", this.#dataDir).slice(0, 8)}`, folder: join(this.#dataDir, `podman-${name}`) };
     const root = join(task.folder, "root");
     await mkdir(root, { recursive: true });
     const system = listSystemFolders().map((path) => `--volume=${path}:${path}:ro`);
@@ -166,6 +169,7 @@ export class PodmanEngine implements Engine {
       const options = [
         ...(await this.#networks.options({ tenant: null, vlan: null })),
         ...system,
+        ...(cdiDevice === undefined ? [] : [`--device=${cdiDevice}`]),
         "--security-opt=label=disable",
       ];
       await this.#run(task, trialLimits, [...options, "--rm", "--rootfs", root, findSystemProgram("true")]);

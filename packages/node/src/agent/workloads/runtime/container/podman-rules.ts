@@ -8,8 +8,7 @@ import { runTool } from "../tool.ts";
 import { chooseEngine } from "./engine-choice.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
-import { hasOwnInterface } from "../own-interface.ts";
-import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
+import { isInEngineNetwork } from "../own-interface.ts";
 import { textIn } from "@aether/system/internal/read-or-empty";
 
 interface Container {
@@ -38,7 +37,7 @@ export class PodmanRules {
 
   /** Call it every few seconds. */
   async check(): Promise<void> {
-    const containers = this.#tasks().filter((task) => hasContainerNetwork(task.template) && !hasOwnInterface(task));
+    const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.

@@ -12,6 +12,7 @@ import { listBinds, type Bind } from "./binds.ts";
 import { pidsMax } from "./engine.ts";
 import { hasLowPort, hasOwnInterface, listHostEntries, listNameservers } from "../own-interface.ts";
 import { precedenceOf, tmpfsBytesOf, usualOomScore } from "../contention.ts";
+import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
 
@@ -46,7 +47,7 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
   const { oomScore } = precedenceOf(task.template);
   return [
     "--pull=never",
-    ...(isOnHost ? [] : [`--hostname=${task.workload}-${task.slot}`]),
+    ...(isOnHost || task.networkOwner !== undefined ? [] : [`--hostname=${task.workload}-${task.slot}`]),
     ...(oomScore === usualOomScore ? [] : [`--oom-score-adj=${oomScore}`]),
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
@@ -80,6 +81,9 @@ function containerOptions(task: Task): readonly string[] {
     ...capabilities.map((name) => `--cap-add=${name}`),
     ...Object.entries(sysctls).map(([name, value]) => `--sysctl=${name}=${value}`),
     ...devices.map(({ source, path, readOnly }) => `--device=${source}:${path}:${readOnly ? "r" : "rw"}`),
+    ...(container.cdiDevices ?? []).map((name) => `--device=${name}`),
+    ...(container.groups ?? []).map((name) => `--group-add=${name}`),
+    ...listUlimits(task.template).map(({ name, soft, hard }) => `--ulimit=${name}=${soft}:${hard}`),
     // podman would fill it with what the image has there, and give it that folder's mode.
     ...tmpfs.map(({ path, sizeBytes = tmpfsBytesOf(task.template), readOnly }) => {
       const options = `tmpfs-size=${sizeBytes},tmpfs-mode=1777,notmpcopyup${readOnly ? ",ro" : ""}`;

@@ -154,6 +154,8 @@ export class ContainerRuntime implements Runtime {
 
   /** Lasting addresses lie in 240.0.0.0/5. The other lines are the engine's, or the container's own. */
   async setHosts(task: Task): Promise<boolean> {
+    // A side container has the file of its network's owner.
+    if (task.template.container?.networkOf !== undefined) return true;
     if (this.#engine.pidOf(task) === null) return false;
     const file = await this.#engine.hostsFileOf(task);
     if ((await stat(file)).size > hostsBytesMax) throw new Error(`the /etc/hosts of ${task.workload} is larger than 1 MiB`);

@@ -23,6 +23,8 @@ interface Place {
   readonly dataDir: string;
   readonly launcher: Launcher;
   readonly feature: Feature;
+  /** For the trial of containers. With a device it has another name and folder, since it may run beside the plain one. */
+  readonly cdiDevice?: string;
 }
 
 const noInputs: Inputs = { environment: {}, files: [], userData: undefined };
@@ -35,7 +37,7 @@ export async function runTrial(place: Place): Promise<void> {
   if (feature !== "containers") return runToExit(place, buildProcessTrial(place));
   if (chooseEngine(dataDir)?.name === "docker") return runToExit(place, await buildDockerTrial(place));
   const { PodmanEngine } = await import("../container/podman-engine.ts");
-  return new PodmanEngine(dataDir, launcher).runTrial();
+  return new PodmanEngine(dataDir, launcher).runTrial(place.cdiDevice);
 }
 
 async function runToExit({ launcher }: Place, { task, start, remove }: Trial): Promise<void> {
@@ -77,7 +79,8 @@ async function buildDockerTrial(place: Place): Promise<Trial> {
   const { ensureHolderImage } = await import("../container/docker/holder.ts");
   const engine = new DockerEngine(place.dataDir, place.launcher);
   const mounts = listSystemFolders().map((path) => ({ source: path, path, readOnly: true }));
-  const task = buildTask(place, { kind: "container", command: [findSystemProgram("true")], mounts });
+  const container = place.cdiDevice === undefined ? {} : { cdiDevices: [place.cdiDevice] };
+  const task = buildTask(place, { kind: "container", command: [findSystemProgram("true")], mounts, container });
   const start = async (): Promise<void> => {
     // By this folder a node that leaves knows that Docker has an image and a network of its agent.
     await mkdir(join(place.dataDir, engine.images.folder), { recursive: true });
@@ -108,7 +111,8 @@ async function buildMachineTrial(place: Place): Promise<Trial> {
 }
 
 /** Its id is one that no placement has. The agents of one computer share Docker's names, so the id has a part of the data folder's hash. */
-function buildTask({ dataDir, feature }: Place, changes: Partial<Template>): Task {
+function buildTask({ dataDir, feature, cdiDevice }: Place, changes: Partial<Template>): Task {
+  const name = cdiDevice === undefined ? feature : "device";
   const template: Template = {
     kind: "process",
     command: ["true"],
@@ -124,8 +128,8 @@ function buildTask({ dataDir, feature }: Place, changes: Partial<Template>): Tas
     ...changes,
   };
   return {
-    id: `trial-${feature}-${hash("sha256", dataDir).slice(0, 8)}`,
-    folder: join(dataDir, "trials", feature),
+    id: `trial-${name}-${hash("sha256", dataDir).slice(0, 8)}`,
+    folder: join(dataDir, "trials", name),
     wanted: "running",
     workload: "trial",
     slot: "0",

@@ -11,11 +11,12 @@ import { AddressWaitHook, RunningLinkHook } from "./private-network.ts";
 import { RunningMachineHook } from "./running-machine.ts";
 import { SecretsHook } from "./secrets.ts";
 import { UsedServicesHook } from "./used-services.ts";
+import { SharedNetworkHook } from "./shared-network.ts";
 
 /**
  * Hooks are asked in this order:
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
- * - disks and the running machine before secrets, whose step is chosen again and again while their source is away;
+ * - disks, the running machine and the shared network before secrets, whose step is chosen again and again while their source is away;
  * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
  * - used services and the private address before the peers, so that a group adds no member that cannot start yet;
  * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
@@ -26,6 +27,7 @@ export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
   new AttachedDisksHook(context),
   new RunningMachineHook(context),
+  new SharedNetworkHook(context),
   new UsedServicesHook(context),
   new AddressWaitHook(context),
   new PeersHook(context),

@@ -8,13 +8,14 @@ import type { Bind } from "../binds.ts";
 import { pidsMax } from "../engine.ts";
 import { checkVariable, hasSecretVariables, isSecret } from "../environment.ts";
 import { natName } from "../networks.ts";
-import { taskArguments } from "../podman.ts";
+import { containerName, taskArguments } from "../podman.ts";
 import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
 import { hasOwnInterface, listHostEntries, listNameservers } from "../../own-interface.ts";
 import { holderName } from "./holder.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { precedenceOf, tmpfsBytesOf } from "../../contention.ts";
+import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
 
 interface Parts {
   readonly imageId: string;
@@ -71,6 +72,8 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
 
 /** For a container in Docker's own network. Docker refuses all of this for one that shares a holder's. */
 function buildNetwork(task: Task): { readonly config: object; readonly host: object } {
+  if (task.networkOwner !== undefined)
+    return { config: {}, host: { NetworkMode: `container:${containerName(task.networkOwner)}` } };
   const names = { Dns: listNameservers(task), ExtraHosts: listHostEntries(task) };
   if (task.template.container?.hostNetwork === true) return { config: {}, host: { NetworkMode: "host", ...names } };
   const published = task.template.ports.flatMap(({ name, to, through, protocol }) => {
@@ -111,6 +114,7 @@ function buildLimits({ template }: Task): object {
     MemorySwap: memory,
     ...(cpuMillis > 0 && { CpuPeriod: periodUs, CpuQuota: quotaUs }),
     PidsLimit: pidsMax,
+    Ulimits: listUlimits(template).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard })),
     OomScoreAdj: precedenceOf(template).oomScore,
   };
 }
@@ -124,6 +128,8 @@ function buildPrivileges({ template }: Task): object {
     CapDrop: ["ALL"],
     CapAdd: [...new Set([...kept, ...capabilities])],
     Sysctls: sysctls,
+    GroupAdd: template.container?.groups ?? [],
+    DeviceRequests: (template.container?.cdiDevices ?? []).map((name) => ({ Driver: "cdi", DeviceIDs: [name] })),
     Devices: devices.map(({ source, path, readOnly }) => ({
       PathOnHost: source,
       PathInContainer: path,

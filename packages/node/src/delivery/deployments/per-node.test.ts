@@ -1,0 +1,75 @@
+import { showService } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { listSnapshotMembers } from "@aether/core/internal/storage/backup/sets/scope";
+import { expect, it } from "vitest";
+import { siteAtLevel, type Site } from "./testing/site.ts";
+
+const blueprint = (release: number, keys = ""): string =>
+  `[[services]]\nname = "web"\ncommand = ["web", "${release}"]\nper_node = true\nroutes = [{ path = "/" }]\n${keys}\n`;
+const show = (site: Site) => showService(site.world, site.world.get(services, "web")!, site.clock.now());
+const countRouted = (site: Site): number => site.routing()?.sides[0]?.instances.length ?? 0;
+
+async function deployed(keys = ""): Promise<Site> {
+  const site = siteAtLevel(8);
+  await site.deploy(blueprint(1, keys));
+  await site.pass(30_000);
+  return site;
+}
+
+it("a service with per_node follows the nodes that join and drain", async () => {
+  const site = await deployed();
+  expect([site.where("web"), site.deployment("web.1").state]).toEqual([["a1 running", "a2 running"], "completed"]);
+  site.join("a3");
+  await site.pass(5_000);
+  expect([show(site), countRouted(site)]).toMatchObject([{ ready: 3, total: 3 }, 3]);
+  expect((await site.deploy(blueprint(1))).services).toMatchObject([{ action: "none", total: 3, totalBefore: 3 }]);
+
+  site.isLate = true;
+  await site.order("DrainAgent", "a1");
+  expect(site.running(), "the entrance still sends it requests").toBe("web ×3");
+  site.isLate = false;
+  await site.pass(60_000);
+  expect([site.running(), show(site), countRouted(site)]).toMatchObject(["web ×2", { ready: 2, total: 2, trouble: null }, 2]);
+});
+
+it("it serves through a release, and through the rollback of a bad one", async () => {
+  const site = await deployed();
+  const counts: number[] = [];
+  site.onEntry = () => void counts.push(countRouted(site));
+  await site.deploy(blueprint(2));
+  await site.pass(60_000);
+  site.reportOf = ({ row }) => (row.revision === 3 ? { phase: "restarting", restarts: 2 } : {});
+  await site.deploy(blueprint(3));
+  await site.pass(60_000);
+  expect(["web.2", "web.3"].map((id) => site.deployment(id).state)).toEqual(["completed", "rolled-back"]);
+  expect([Math.min(...counts), countRouted(site)]).toEqual([1, 2]);
+});
+
+it("a lost node holds up no release, and gets it when it returns", async () => {
+  const site = await deployed();
+  await site.contact("a2", "lost");
+  await site.deploy(blueprint(2));
+  await site.pass(60_000);
+  expect(site.deployment("web.2").state).toBe("completed");
+  await site.contact("a2", "reachable");
+  await site.pass(60_000);
+  expect(show(site)).toMatchObject({ release: 2, ready: 2 });
+});
+
+it("a release that matches no node does not complete", async () => {
+  expect((await deployed('constraints.labels = { rack = "none" }')).deployment("web.1").state).toBe("preparing");
+});
+
+it("each node has a volume of its own, which no set of the application waits for", async () => {
+  const site = await deployed('volumes = [{ name = "data", path = "data", size = "1GiB" }]');
+  expect(listSnapshotMembers(site.world, { application: "shop" })).toMatchObject({
+    members: [],
+    leftOut: ["web.a1.data", "web.a2.data"],
+  });
+});
+
+it("it cannot be scaled, and needs its feature level", async () => {
+  const site = await deployed();
+  expect(site.refusal({ type: "ScaleService", id: "web", total: 3, cause: "by hand" })).toContain("on each node");
+  expect(siteAtLevel(7).refusal(site.command(blueprint(1)))).toContain("feature level 8");
+});

@@ -1,0 +1,72 @@
+import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
+import { expect, it } from "vitest";
+import { siteAtLevel, type Site } from "./testing/site.ts";
+
+const container = (name: string, keys: string): string =>
+  `[[services]]\nname = "${name}"\nimage = "registry.test/a@sha256:${"0".repeat(64)}"\n${keys}\n`;
+const blueprint = (ofClient = "", ofVpn = ""): string =>
+  container("client", `network_of = "vpn"\n${ofClient}`) + container("vpn", `share_network = true\n${ofVpn}`);
+const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
+const locate = (site: Site): string => [...site.where("vpn"), ...site.where("client")].join(", ");
+
+async function deployedOnFirstNode(text = blueprint()): Promise<Site> {
+  const site = siteAtLevel(8);
+  site.box("a2").lacks = { container: "not yet" };
+  await site.deploy(text);
+  site.box("a2").lacks = {};
+  await site.pass(30_000);
+  expect(locate(site)).toBe("a1 running, a1 running");
+  return site;
+}
+
+it.each(["a1", "a2"])("the owner of a network goes where its side container can run: %s", async (node) => {
+  const site = siteAtLevel(8);
+  await site.deploy(blueprint(`constraints.nodes = ["${node}"]`));
+  expect(locate(site)).toBe(`${node} running, ${node} running`);
+});
+
+it.each([
+  ["drained", (site: Site) => site.order("DrainAgent", "a1")],
+  ["lost", (site: Site) => site.contact("a1", "lost")],
+])("both leave a node that is %s for the same other", async (_how, act) => {
+  const site = await deployedOnFirstNode();
+  site.join("a3");
+  await act(site);
+  await site.pass(120_000);
+  expect(locate(site)).toMatch(/^(a[23] running), \1$/);
+});
+
+it("a side container follows an owner whose constraints change", async () => {
+  const site = await deployedOnFirstNode();
+  await site.deploy(blueprint("", 'constraints.nodes = ["a2"]'));
+  await site.pass(60_000);
+  expect(locate(site)).toBe("a2 running, a2 running");
+});
+
+it("an owner is replaced on a node that its side container nearly fills", async () => {
+  const site = await deployedOnFirstNode(blueprint('memory = "6GiB"'));
+  await site.deploy(blueprint('memory = "6GiB"', 'args = ["2"]'));
+  await site.pass(60_000);
+  expect([site.deployment("vpn.2").state, locate(site)]).toEqual(["completed", "a1 running, a1 running"]);
+});
+
+it("the data of a side container keeps its owner too, and holds up no drain", async () => {
+  const site = await deployedOnFirstNode(blueprint(volume));
+  expect(groupOfVolume(site.world, "client.0.data").members).toHaveLength(2);
+  await site.order("DrainAgent", "a1");
+  await site.pass(120_000);
+  expect(site.running()).toBe("");
+  await site.order("UndrainAgent", "a1");
+  await site.pass(60_000);
+  expect(locate(site)).toBe("a1 running, a1 running");
+});
+
+it("nothing outside the application joins its network", async () => {
+  const site = await deployedOnFirstNode();
+  const other = site.command(`name = "blog"\n${blueprint()}`);
+  expect(site.refusal({ ...other, services: (other["services"] as unknown[]).slice(0, 1) })).toContain("which is not there");
+  const { service: _service, ...spec } = site.show("client").spec;
+  expect(site.refusal({ type: "DeclareWorkload", id: "stray", spec })).toContain("only the services of an application");
+  await site.deploy(`name = "blog"\n${blueprint()}`);
+  expect(site.show("blog-client").spec.template.container?.networkOf).toBe("blog-vpn");
+});
