@@ -16,6 +16,7 @@ import { objectText, type DeclaredObject } from "../object/object.ts";
 import type { ObjectShown } from "../object/routes.ts";
 import { passwordFolder, withPasswordsApart } from "./password-files.ts";
 import { fleetTables, readFiles, type Pins } from "./read.ts";
+import { withoutImageTag } from "../../workloads/spec/image-tag.ts";
 
 export interface Exported {
   readonly files: readonly { readonly name: string; readonly text: string }[];
@@ -88,7 +89,7 @@ function findLoss(object: ObjectShown, text: string, envFiles: ReadonlyMap<strin
     spec: ({ file, sources }) => {
       const pinned = sources.map(({ key, from, text: named }) => [
         key,
-        from === "registry" ? { reference: named.replace(/:[^/@:]*@/, "@") } : artifactOf(named),
+        from === "registry" ? { reference: withoutImageTag(named) } : artifactOf(named),
       ]);
       return toSpec(file, Object.fromEntries(pinned) as Pinned);
     },

@@ -11,7 +11,10 @@ export function findImageTag(written: string): string | undefined {
 
 /** "host/repository:tag@sha256:…", as Docker and Renovate write it. */
 export const withImageTag = (reference: string, tag: string | undefined): string =>
-  tag === undefined ? reference : reference.replace(/(?::[^/@]*)?@/, `:${tag}@`);
+  tag === undefined ? reference : withoutImageTag(reference).replace("@", `:${tag}@`);
+
+/** "host/repository@sha256:…", as a template has it. */
+export const withoutImageTag = (reference: string): string => reference.replace(/:[^/@:]*@/, "@");
 
 const withoutTag = ({ imageTag: _imageTag, ...spec }: WorkloadSpec): WorkloadSpec => spec;
 
