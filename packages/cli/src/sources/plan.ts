@@ -32,6 +32,7 @@ import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withProjects, withReviewHint, type Review } from "./review.ts";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import type { StoredSecret } from "../delivery/compose/secrets.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -39,6 +40,8 @@ export interface MadePlan {
   readonly projects: Files["projects"];
   /** The secrets that these Compose projects would create or change. They are stored apart from the plan. */
   readonly changedSecrets: readonly string[];
+  /** Those of them that the cluster lacks. */
+  readonly newSecrets: readonly string[];
   /** Sends the local files of the objects that change. */
   readonly upload: () => Promise<void>;
 }
@@ -113,7 +116,9 @@ export async function makePlan(named: Files, session: Following, review?: Review
   const uploads = [
     ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
   ];
-  const changedSecrets = await compareProjectSecrets(files, session);
+  const offers = await compareProjectSecrets(files, session);
+  const changedSecrets = offers.map(({ name }) => name);
+  const newSecrets = offers.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
   const secrets = [...secretsOf(review), ...changedSecrets];
   const body = { ...request, uploads, ...(secrets.length > 0 && { secrets }) };
   if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
@@ -132,11 +137,11 @@ export async function makePlan(named: Files, session: Following, review?: Review
   warn(shell, doubts);
   await warnOfChanges(request, plan.changes, connection, shell, secrets);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
-  return { request, plan, projects: files.projects, changedSecrets, upload: () => pinner.upload(changed) };
+  return { request, plan, projects: files.projects, changedSecrets, newSecrets, upload: () => pinner.upload(changed) };
 }
 
-async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly string[]> {
-  const changed: string[] = [];
+async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly StoredSecret[]> {
+  const changed: StoredSecret[] = [];
   for (const project of projects) {
     const offers = await project.storeSecrets(connection.api, true).catch((error: unknown) => {
       // A viewer could guess a password by comparing it.
@@ -144,7 +149,7 @@ async function compareProjectSecrets({ projects }: Files, { connection, shell }:
       shell.err(`note: the passwords of ${project.name} are not compared, which only an operator may do\n`);
       return [];
     });
-    changed.push(...offers.flatMap(({ name, outcome }) => (outcome === "created" || outcome === "changed" ? name : [])));
+    changed.push(...offers.filter(({ outcome }) => outcome === "created" || outcome === "changed"));
   }
   return changed;
 }

@@ -17,6 +17,7 @@ import { commitPlan, followChanges, makePlan, parsePlanFlags, withPlans } from "
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
 import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
 import { applyFleetFiles } from "./fleet-files.ts";
+import { commitWithSecrets, requireFreePorts } from "./projects.ts";
 
 export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
@@ -40,6 +41,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   if (clusterFile !== undefined) await (await import("../provision/cluster-plan.ts")).readClusterFile(clusterFile.file, shell);
   const made = await makePlan(files, session);
   const { plan } = made;
+  requireFreePorts(made);
   // `--revision` names the plan that a person has reviewed, and stands in for their confirmation.
   const dryRun = call.switched("dry-run");
   const reviewed = call.text("revision");
@@ -69,9 +71,8 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
     for (const project of made.projects) await project.confirmEmptyStart(call.switched("yes") || reviewed !== undefined);
   if (isCommitted) await made.upload();
   const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
-  // A changed secret restarts its users, so it is stored after the last question.
-  if (!dryRun) for (const project of made.projects) await project.storeSecrets(connection.api, false);
-  const written = isCommitted ? await commitPlan(made, rollOut, connection, consent) : null;
+  const commit = async () => (isCommitted ? commitPlan(made, rollOut, connection, consent) : null);
+  const written = dryRun ? null : await commitWithSecrets(made, connection.api, commit);
   if (written !== null && plan.rollouts !== undefined && !rollOut)
     shell.err(
       "note: without --yes or a terminal, host deployments are only stored; to roll one out: aether rollout start NAME\n",

@@ -19,12 +19,14 @@ import { warnOfNew } from "./known-warnings.ts";
 import { findingText, locateBlueprint, nameFiles, orRefuse, readInput } from "./load.ts";
 
 export interface ComposeBlueprint extends Blueprint {
-  /** Call it once the cluster has accepted the plan. */
-  readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
+  /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
+  readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
   /** Asks before a bound folder with files starts empty. Call it after `forCluster`. */
   readonly confirmEmptyStart: (isAgreed?: boolean) => Promise<void>;
   /** Prints those that are new since the last deployment. Call it after `forCluster`. */
   readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;
+  /** Call it once the cluster has taken the deployment. */
+  readonly rememberWarnings: () => Promise<void>;
   /** The blueprint as this cluster can take it. Only its warnings hold there. */
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
@@ -70,14 +72,18 @@ export function prepareProject(
     imported = converted;
     return fitToCluster(completeBlueprint(imported), api, shell);
   };
+  let remember: (() => Promise<void>) | undefined;
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
-    storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
+    storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
     confirmEmptyStart: async (isAgreed = false) =>
       isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell, isAgreed),
-    warnOfNew: (warnings, clusterId) =>
-      warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew).then(() => warnings),
+    warnOfNew: async (warnings, clusterId) => {
+      remember = await warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew);
+      return warnings;
+    },
+    rememberWarnings: async () => remember?.(),
     forCluster: (api, ownTenant) => (fitted ??= convert(api, ownTenant)),
   };
 }

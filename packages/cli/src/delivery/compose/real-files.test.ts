@@ -119,7 +119,8 @@ it("a warning is printed once, wherever its line moves, and again for a project 
   const home = projectWith({ "compose.yaml": "" });
   async function deploy(isNew: boolean, ...warnings: readonly string[]) {
     const lines: string[] = [];
-    await warnOfNew({ home, err: (text: string) => lines.push(text) } as unknown as Shell, "shop", warnings, isNew);
+    const remember = await warnOfNew({ home, err: (text: string) => lines.push(text) } as unknown as Shell, "shop", warnings, isNew);
+    await remember();
     return lines.join("");
   }
   expect(await deploy(false, "a.yaml:1: old")).toBe("warning: a.yaml:1: old\n");

@@ -26,12 +26,14 @@ export async function storeSecrets(
   api: Api,
   shell: Shell,
   dryRun: boolean,
+  only?: readonly string[],
 ): Promise<readonly StoredSecret[]> {
   const { secrets, passwords, variables, blueprint } = imported;
   const canOffer = secrets.length > 0 && (await clusterSupports(api, "offeredSecrets"));
   const stored: StoredSecret[] = [];
   for (const { name: own, file, variable = "" } of secrets) {
     const name = inTenant(own, blueprint.tenant);
+    if (only?.includes(name) === false) continue;
     const exists = async () => (await clientOf(api).secrets.get(name).catch(orNew)) !== null;
     const value = await (file === undefined ? (passwords.get(own) ?? variables[variable]) : readSecretFile(file, exists));
     // The deployment warns of a secret that is still missing.

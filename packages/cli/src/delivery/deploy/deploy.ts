@@ -93,6 +93,7 @@ export const run: Run = async (call, shell) => {
     if (!storesSecrets) await requireAgents();
     const unfit = await askForWarnings(connection, name, request, isDry);
     const plan = isDry ? planned : await submit(connection, name, { ...(uploaded ?? (await upload())), ...answered }, consent);
+    if ("rememberWarnings" in blueprint) await blueprint.rememberWarnings();
     const result = {
       application: name,
       ...plan,

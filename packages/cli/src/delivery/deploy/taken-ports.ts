@@ -4,10 +4,12 @@ import type { Fit } from "@aether/core/internal/sources/apply/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
+type Planned = Pick<DeployPlan["services"][number], "name" | "fullName" | "action">;
+
 /** Any other reason, such as a secret that is stored only afterwards, is of a node that may have the port free. */
 const lasting = /^(?:port|pool|class|node|labels|duty):/;
 
-export function refuseTakenPorts(waiting: Fit["waiting"], { services }: DeployPlan): void {
+export function refuseTakenPorts(waiting: Fit["waiting"], { services }: { readonly services: readonly Planned[] }): void {
   for (const { name, reasons } of waiting) {
     const service = services.find((each) => each.name === name && each.action === "release");
     const taken = reasons.find((reason) => reason.startsWith("port:"));
