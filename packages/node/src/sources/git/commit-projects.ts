@@ -15,6 +15,7 @@ import { readClusterState } from "./compose/cluster-state.ts";
 import type { Outcome, Questions } from "./compose/questions.ts";
 import { convertInProcess } from "./compose/converter.ts";
 import { listSops } from "./sops.ts";
+import { convertOrRecall } from "./compose/remembered.ts";
 
 export interface ProjectPorts {
   readonly world: World;
@@ -39,7 +40,7 @@ export async function readProjects(
   }
   const sopsPaths = (await listSopsNames(tree, sopsFiles)).map((name) => inTenant(name, spec.tenant));
   // A tenant's source learns nothing of the tenant that its file may name.
-  const questions: Questions = {
+  const openQuestions = (): Questions => ({
     ...answerForFiles(tree),
     secrets(written) {
       const tenant = spec.tenant ?? written;
@@ -58,10 +59,10 @@ export async function readProjects(
         return { message: error.message, hint: error.hint };
       }
     },
-  };
+  });
   const repository = /([^/:]*\w)[^\w/]*$/.exec(spec.url.replace(/(?:\/?\.git)?\/*$/, ""))?.[1] ?? "repository";
   const order = { files: composeFiles.map(({ path }) => path), repository, choices: { name: spec.appName, stage: spec.stage } };
-  return convertInProcess(order, questions, signal);
+  return convertOrRecall(JSON.stringify(spec), order, openQuestions, (questions) => convertInProcess(order, questions, signal));
 }
 
 /** The converter lists and reads only what `stat` has found. */
