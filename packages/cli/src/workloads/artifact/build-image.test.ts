@@ -48,7 +48,7 @@ async function buildAt(savedAt: string, architecture = "amd64"): Promise<string>
   const folder = mkdtempSync(join(tmpdir(), "aether-saved-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   saveImage(join(folder, "image.tar"), architecture, {}, savedAt);
-  const { shell } = computerWith({ docker: `case $1 in save) /bin/cp ${folder}/image.tar "\${2#--output=}";; esac` });
+  const { shell } = computerWith({ docker: `case $1 in save) /bin/cat ${folder}/image.tar;; esac` });
   const archive = await buildImage("/src/web", {}, shell);
   onTestFinished(() => rmSync(join(archive, ".."), { recursive: true }));
   return archive;
@@ -62,7 +62,7 @@ it("an unchanged image has the same bytes, whenever it is saved", async () => {
 
 it("builds for the nodes' processor, unless some have that of this computer", async () => {
   const platformFor = async (...nodes: string[]) => {
-    const { shell, calls } = computerWith({ docker: working });
+    const { shell, calls } = computerWith({ podman: working });
     const archive = await buildForNodes("/src", {}, async () => nodes, shell);
     onTestFinished(() => rmSync(join(archive, ".."), { recursive: true }));
     return /--platform=(\S+)/.exec(calls().join(" "))?.[1];

@@ -2,9 +2,10 @@
 import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, renameSync, rmSync } from "node:fs";
+import { createWriteStream, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
+import { pipeline } from "node:stream/promises";
 import type { WorkloadFile } from "@aether/core/internal/workloads/file/schema";
 import { UnfitArchive } from "@aether/node/internal/agent/workloads/archive/entries";
 import { errnoOf } from "@aether/system/internal/durable-file";
@@ -37,16 +38,18 @@ export function buildImage(context: string, build: Build, shell: Caller): Promis
 
 async function buildAndSave(context: string, options: readonly string[], tag: string, shell: Caller): Promise<string> {
   const engine = await findEngine(shell);
-  const run = async (verb: string, ...words: readonly string[]): Promise<void> => {
-    if ((await runEngine(engine, [verb, ...words], shell.env, shell.err)) !== 0)
+  const run = async (verb: string, words: readonly string[], outputFile?: string): Promise<void> => {
+    if ((await runEngine(engine, [verb, ...words], shell.env, shell.err, outputFile)) !== 0)
       throw new Failure(exit.failed, printable(`${engine} ${verb} has failed for ${context}`), "its output is above");
   };
   shell.err(`building ${printable(context)} with ${printable(engine)}\n`);
-  await run("build", `--tag=${tag}`, ...options, context);
+  await run("build", [`--tag=${tag}`, ...options, context]);
   const folder = mkdtempSync(join(tmpdir(), "aether-build-"));
   if (folders.push(folder) === 1) removeFoldersAtExit();
   const archive = join(folder, `${basename(context)}-image.tar`);
-  await run("save", `--output=${archive}`, tag);
+  // Docker as a snap has a temporary folder of its own. podman cannot write to its output here: it opens /dev/stdout, which is a socket.
+  if (basename(engine) === "docker") await run("save", [tag], archive);
+  else await run("save", [`--output=${archive}`, tag]);
   await removeTimes(archive);
   return archive;
 }
@@ -89,14 +92,17 @@ async function findEngine({ env }: Caller): Promise<string> {
 }
 
 /** Its exit code, or null if there is no such program. */
-async function runEngine(engine: string, words: readonly string[], env: Shell["env"], print: (text: string) => void) {
+async function runEngine(engine: string, words: readonly string[], env: Shell["env"], print: (text: string) => void, outputFile?: string) {
   // An attestation holds the time of the build, so each deployment of the same sources would be a new release.
   // In its own format, podman drops a HEALTHCHECK.
   const defaults = { BUILDX_NO_DEFAULT_ATTESTATIONS: "1", BUILDAH_FORMAT: "docker" };
   const child = spawn(engine, words, { env: { ...defaults, ...env }, stdio: ["ignore", "pipe", "pipe"] });
-  for (const output of [child.stdout, child.stderr]) output.setEncoding("utf8").on("data", print);
-  return once(child, "close").then(
+  child.stderr.setEncoding("utf8").on("data", print);
+  const ended = once(child, "close").then(
     ([code]) => (code as number | null) ?? 1,
     (error: unknown) => (errnoOf(error) === "ENOENT" ? null : 1),
   );
+  if (outputFile === undefined) child.stdout.setEncoding("utf8").on("data", print);
+  else await pipeline(child.stdout, createWriteStream(outputFile));
+  return ended;
 }

@@ -41,3 +41,8 @@ it("a repository that refuses is not missing", () => {
   const unknownKey = "Stat: The Access Key Id you provided does not exist in our records.";
   expect(["Stat: Access Denied.", unknownKey, "Lstat: file does not exist"].map(asked)).toEqual([false, false, true]);
 });
+
+it("an error in JSON is told in its words, without a secret that JSON has escaped", () => {
+  const line = JSON.stringify({ message_type: "exit_error", code: 1, message: 'Fatal: the server refuses top"secret' });
+  expect(faultIn(line, ['top"secret'])).toBe("Fatal: the server refuses [secret]");
+});

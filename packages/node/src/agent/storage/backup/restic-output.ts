@@ -113,13 +113,19 @@ const wrongPasswordRemedy =
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
   if (errors.includes("wrong password or no key found")) return `${wrongPasswordFault}; ${wrongPasswordRemedy}`;
-  const hidden = hideSecrets(errors, secrets, "[secret]");
+  const hidden = hideSecrets(errors.split("\n").map(unwrapExitError).join("\n"), secrets, "[secret]");
   const lines = hidden.split(/[\r\n]+/).filter((line) => line.trim() !== "");
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));
   const fatal = lines.findLastIndex((line) => line.startsWith("Fatal: "));
   const last = fatal < 0 ? lines.slice(-2) : lines.slice(Math.max(0, fatal - 1), fatal + 1);
   const words = (known ? known.line : last.join("; ")).replaceAll(/[\s\p{Cc}]+/gu, " ").slice(-350);
   return known ? `${known.remedy} (${words})` : words;
+}
+
+/** With `--json`, newer releases wrap their last words too. */
+function unwrapExitError(line: string): string {
+  const { message_type: type, message } = parseMessage(line);
+  return type === "exit_error" && typeof message === "string" ? message : line;
 }
 
 export const isLocked = (errors: string): boolean => errors.includes("repository is already locked");

@@ -32,6 +32,7 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 interface Daemon {
   readonly CgroupDriver: string;
   readonly CgroupVersion: string;
+  readonly DockerRootDir?: string;
   readonly SecurityOptions: readonly string[] | null;
 }
 
@@ -201,6 +202,8 @@ async function readDaemon(): Promise<Daemon> {
   for (const [mode, text] of Object.entries(unsupportedModes))
     if (daemon.SecurityOptions?.some((option) => option.startsWith(`name=${mode}`)) === true)
       throw new Error(`${text} is not supported; install podman`);
+  if (daemon.DockerRootDir?.startsWith("/var/snap/") === true)
+    throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
   if (daemon.CgroupVersion !== "2" || !["systemd", "cgroupfs"].includes(daemon.CgroupDriver))
     throw new Error("Docker does not use cgroup v2; install 20.10 or later");
   return daemon;
