@@ -23,4 +23,5 @@ export function findSnapshot({ name }: Target, { snapshots }: SnapshotsShown, wa
 export const formatLeftOutDisks = ({ leftOut }: SnapshotsShown): string =>
   leftOut.length === 0
     ? ""
-    : `warning: the snapshot lacks ${leftOut.join(", ")}; for machines, see: aether workload snapshot --help, and for per_node: aether volume snapshot --help\n`;
+    : `warning: the snapshot lacks ${leftOut.join(", ")}; for machines, see: aether workload snapshot --help, ` +
+ `and for per_node: aether volume snapshot --help\n`;

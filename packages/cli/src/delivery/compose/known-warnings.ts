@@ -13,7 +13,12 @@ const identify = (warning: string): string => hash("sha256", warning.replace(/^.
  * Prints the warnings that this computer has not printed for the project's last deployment. `isNew`: nothing of the project runs, so
  * all are printed. Call the result once the cluster has taken the deployment: who is refused reads the refusal, and not the warnings.
  */
-export async function warnOfNew(shell: Shell, project: string, warnings: readonly string[], isNew: boolean): Promise<() => Promise<void>> {
+export async function warnOfNew(
+  shell: Shell,
+  project: string,
+  warnings: readonly string[],
+  isNew: boolean,
+): Promise<() => Promise<void>> {
   const file = join(shell.home, "compose-warnings", hash("sha256", project));
   const known = isNew ? [] : (await readFile(file, "utf8").catch(() => "")).split("\n");
   const unseen = warnings.filter((warning) => {
@@ -25,7 +30,8 @@ export async function warnOfNew(shell: Shell, project: string, warnings: readonl
   warn(shell, unseen);
   if (unseen.length < warnings.length)
     shell.err(`note: ${counted(warnings.length - unseen.length, "warning")} as before; --dry-run shows all\n`);
-  return () => mkdir(dirname(file), { recursive: true, mode: 0o700 })
-    .then(() => writeFile(file, warnings.map(identify).join("\n")))
-    .catch(() => undefined);
+  return () =>
+    mkdir(dirname(file), { recursive: true, mode: 0o700 })
+      .then(() => writeFile(file, warnings.map(identify).join("\n")))
+      .catch(() => undefined);
 }

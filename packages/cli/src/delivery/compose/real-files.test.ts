@@ -98,6 +98,7 @@ it.each([
   ["group_add: [keep-groups]", "", ":2: services.web.group_add"],
   ["gpus: [{ driver: other }]", "", "write its CDI name"],
   ["deploy: { mode: global, replicas: 2 }", "", ":2: services.web.deploy.replicas"],
+  ["deploy: { mode: global }, volumes: [data:/a]", "volumes: [data:/b:ro]", "cannot be carried over to each node"],
   ["network_mode: service:gone", "", ":2: services.web.network_mode: web is in the network of gone, which is not there"],
   ["network_mode: service:vpn, ports: [80]", "", "publish it in vpn"],
   ["network_mode: service:vpn", "scale: 2", ":3: services.vpn.scale: vpn shares its network, so it has one instance"],
@@ -119,7 +120,12 @@ it("a warning is printed once, wherever its line moves, and again for a project 
   const home = projectWith({ "compose.yaml": "" });
   async function deploy(isNew: boolean, ...warnings: readonly string[]) {
     const lines: string[] = [];
-    const remember = await warnOfNew({ home, err: (text: string) => lines.push(text) } as unknown as Shell, "shop", warnings, isNew);
+    const remember = await warnOfNew(
+      { home, err: (text: string) => lines.push(text) } as unknown as Shell,
+      "shop",
+      warnings,
+      isNew,
+    );
     await remember();
     return lines.join("");
   }

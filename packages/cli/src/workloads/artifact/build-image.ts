@@ -92,17 +92,23 @@ async function findEngine({ env }: Caller): Promise<string> {
 }
 
 /** Its exit code, or null if there is no such program. */
-async function runEngine(engine: string, words: readonly string[], env: Shell["env"], print: (text: string) => void, outputFile?: string) {
+async function runEngine(
+  engine: string,
+  words: readonly string[],
+  env: Shell["env"],
+  print: (text: string) => void,
+  outputFile?: string,
+) {
   // An attestation holds the time of the build, so each deployment of the same sources would be a new release.
   // In its own format, podman drops a HEALTHCHECK.
   const defaults = { BUILDX_NO_DEFAULT_ATTESTATIONS: "1", BUILDAH_FORMAT: "docker" };
   const child = spawn(engine, words, { env: { ...defaults, ...env }, stdio: ["ignore", "pipe", "pipe"] });
-  child.stderr.setEncoding("utf8").on("data", print);
+  const printed = outputFile === undefined ? [child.stdout, child.stderr] : [child.stderr];
+  for (const output of printed) output.setEncoding("utf8").on("data", print);
   const ended = once(child, "close").then(
     ([code]) => (code as number | null) ?? 1,
     (error: unknown) => (errnoOf(error) === "ENOENT" ? null : 1),
   );
-  if (outputFile === undefined) child.stdout.setEncoding("utf8").on("data", print);
-  else await pipeline(child.stdout, createWriteStream(outputFile));
+  if (outputFile !== undefined) await pipeline(child.stdout, createWriteStream(outputFile));
   return ended;
 }

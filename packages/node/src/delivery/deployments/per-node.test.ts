@@ -5,7 +5,8 @@ import { expect, it } from "vitest";
 import { siteAtLevel, type Site } from "./testing/site.ts";
 
 const blueprint = (release: number, keys = ""): string =>
-  `[[services]]\nname = "web"\ncommand = ["web", "${release}"]\nper_node = true\nroutes = [{ path = "/" }]\n${keys}\n`;
+  `[[services]]\nname = "web"\ncommand = ["web", "${release}"]\nper_node = true\nroutes = [{ path = "/" }]\n` +
+  `constraints.nodes = ["a1", "a2", "a3"]\n${keys}\n`;
 const show = (site: Site) => showService(site.world, site.world.get(services, "web")!, site.clock.now());
 const countRouted = (site: Site): number => site.routing()?.sides[0]?.instances.length ?? 0;
 

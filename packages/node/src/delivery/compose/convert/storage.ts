@@ -118,6 +118,9 @@ export class Storage {
       if (owner === undefined) continue;
       const name = String(owner.table["name"]);
       const instances = Number(serviceOf(owner)["instances"] ?? 1);
+      const perNode = uses.find((use) => serviceOf(use)["per_node"] === true);
+      if (perNode !== undefined && uses.length > 1)
+        this.#refuse(perNode, `the shared volume ${name} cannot be carried over to each node`, "bind a folder of the nodes");
       const canBeShared = !owner.isAnonymous && !("volume" in owner.table) && !("from" in owner.table);
       const origin = canBeShared ? findOrigin(name, owner.service, this.#namesakesOf(name, uses), stored) : undefined;
       const isFilledByAny = uses.length > 1 && uses.some(({ fillsVolume }) => fillsVolume);

@@ -208,5 +208,6 @@ export function siteAtLevel(level: number): Site {
   const site = new Site();
   site.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(site.world), level })]);
   for (const node of ["a1", "a2"]) site.reportAgent(node, { level });
+  site.box("edge").lacks = { process: "it only routes", container: "it only routes" };
   return site;
 }

@@ -72,9 +72,13 @@ function remember(id: string, conversion: Conversion): void {
   conversions.set(id, conversion);
 }
 
-const ask = async (questions: Questions, { name, values }: Question): Promise<unknown> => Reflect.apply(questions[name], undefined, values);
+const ask = async (questions: Questions, { name, values }: Question): Promise<unknown> =>
+  Reflect.apply(questions[name], undefined, values);
 
 function digestOf(answer: unknown): string {
   if (answer instanceof Uint8Array) return hash("sha256", answer);
-  return hash("sha256", JSON.stringify(answer, (_key, value: unknown) => (value instanceof Map ? [...value] : value)));
+  return hash(
+    "sha256",
+    JSON.stringify(answer, (_key, value: unknown) => (value instanceof Map ? [...value] : value)),
+  );
 }
