@@ -1,4 +1,5 @@
 import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { expect, it } from "vitest";
 import { siteAtLevel, type Site } from "./testing/site.ts";
 
@@ -7,7 +8,16 @@ const container = (name: string, keys: string): string =>
 const blueprint = (ofClient = "", ofVpn = ""): string =>
   container("client", `network_of = "vpn"\n${ofClient}`) + container("vpn", `share_network = true\n${ofVpn}`);
 const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
-const locate = (site: Site): string => [...site.where("vpn"), ...site.where("client")].join(", ");
+const locate = (site: Site): string => [...site.where("vpn"), ...site.where("client")].filter((each) => each.endsWith("running")).join(", ");
+
+/** The nodes load the images of the instances that they are to run next. */
+async function loadAndWait(site: Site): Promise<void> {
+  for (let round = 0; round < 4; round++) {
+    for (const { id, row } of Array.from(site.world.all(successors)))
+      site.receipt(row.node, "ReportSuccessor", id, { index: row.chosen.index, fault: null });
+    await site.pass(30_000);
+  }
+}
 
 async function deployedOnFirstNode(text = blueprint()): Promise<Site> {
   const site = siteAtLevel(8);
@@ -32,21 +42,21 @@ it.each([
   const site = await deployedOnFirstNode();
   site.join("a3");
   await act(site);
-  await site.pass(120_000);
+  await loadAndWait(site);
   expect(locate(site)).toMatch(/^(a[23] running), \1$/);
 });
 
 it("a side container follows an owner whose constraints change", async () => {
   const site = await deployedOnFirstNode();
   await site.deploy(blueprint("", 'constraints.nodes = ["a2"]'));
-  await site.pass(60_000);
+  await loadAndWait(site);
   expect(locate(site)).toBe("a2 running, a2 running");
 });
 
 it("an owner is replaced on a node that its side container nearly fills", async () => {
   const site = await deployedOnFirstNode(blueprint('memory = "6GiB"'));
   await site.deploy(blueprint('memory = "6GiB"', 'args = ["2"]'));
-  await site.pass(60_000);
+  await loadAndWait(site);
   expect([site.deployment("vpn.2").state, locate(site)]).toEqual(["completed", "a1 running, a1 running"]);
 });
 
@@ -54,10 +64,10 @@ it("the data of a side container keeps its owner too, and holds up no drain", as
   const site = await deployedOnFirstNode(blueprint(volume));
   expect(groupOfVolume(site.world, "client.0.data").members).toHaveLength(2);
   await site.order("DrainAgent", "a1");
-  await site.pass(120_000);
+  await loadAndWait(site);
   expect(site.running()).toBe("");
   await site.order("UndrainAgent", "a1");
-  await site.pass(60_000);
+  await loadAndWait(site);
   expect(locate(site)).toBe("a1 running, a1 running");
 });
 
