@@ -8,7 +8,8 @@ const container = (name: string, keys: string): string =>
 const blueprint = (ofClient = "", ofVpn = ""): string =>
   container("client", `network_of = "vpn"\n${ofClient}`) + container("vpn", `share_network = true\n${ofVpn}`);
 const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
-const locate = (site: Site): string => [...site.where("vpn"), ...site.where("client")].filter((each) => each.endsWith("running")).join(", ");
+const locate = (site: Site): string =>
+  [...site.where("vpn"), ...site.where("client")].filter((each) => each.endsWith("running")).join(", ");
 
 /** The nodes load the images of the instances that they are to run next. */
 async function loadAndWait(site: Site): Promise<void> {
