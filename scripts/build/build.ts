@@ -142,23 +142,23 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 /** A daemon keeps its source in memory, of which a quarter would be whitespace. Names stay, for stack traces. */
 const resident: BuildOptions = { minifyWhitespace: true };
 
-/** The daemon carries the program that converts Compose files as a text, and so parses none of it itself. */
-const composeConverter = await build({
-  ...shared,
-  entryPoints: [at("packages/node/src/sources/git/compose/converter-main.ts")],
-  format: "iife",
-  banner: { js: '"use strict";' },
-  minify: true,
-  write: false,
-});
+/** A daemon carries such a program as a text, and so parses none of it itself. The module `filter` exports the text as `name`. */
+async function carriedProgram(entry: string, filter: RegExp, name: string) {
+  const { outputFiles, metafile } = await build({
+    ...shared,
+    entryPoints: [at(entry)],
+    format: "iife",
+    banner: { js: '"use strict";' },
+    minify: true,
+    write: false,
+  });
+  const contents = `export const ${name} = ${JSON.stringify(outputFiles[0]?.text)};`;
+  const plugin: Plugin = { name, setup: (builder) => builder.onLoad({ filter }, () => ({ contents })) };
+  return { plugin, metafile };
+}
 
-const embedComposeConverter: Plugin = {
-  name: "embed-compose-converter",
-  setup(plugin) {
-    const contents = `export const converterProgram = ${JSON.stringify(composeConverter.outputFiles[0]?.text)};`;
-    plugin.onLoad({ filter: /compose\/converter-program\.ts$/ }, () => ({ contents }));
-  },
-};
+const composeConverter = await carriedProgram("packages/node/src/sources/git/compose/converter-main.ts", /compose\/converter-program\.ts$/, "converterProgram");
+const hashThread = await carriedProgram("packages/node/src/agent/delivery/ingress/hashes/thread-main.ts", /hashes\/thread-program\.ts$/, "threadProgram");
 
 const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
@@ -168,11 +168,12 @@ const metafiles = [
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,
-    plugins: [requireBuiltins, embedComposeConverter, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+    plugins: [requireBuiltins, composeConverter.plugin, hashThread.plugin, embedPage(/dashboard-page\/bundle\.ts$/, page)],
   }),
-  await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins] }),
+  await bundle(["daemon/aetherd-agent"], "packages/node", { ...resident, plugins: [requireBuiltins, hashThread.plugin] }),
   await bundle(["installer/aether-installer"], "packages/node", { plugins: [requireBuiltins] }),
   composeConverter.metafile!,
+  hashThread.metafile!,
   page.metafile!,
   consolePage.metafile!,
 ];

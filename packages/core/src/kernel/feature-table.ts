@@ -219,6 +219,8 @@ export const featureTable = {
   diskProtection: { level: 8, agents: true, title: "disks that no folder volume may fill" },
   diskContents: { level: 8, agents: true, title: "measurements of what fills a disk" },
   preflights: { level: 8, agents: true, title: "CORS preflights on routes with a password" },
+  passwordHashes: { level: 8, agents: true, title: "hashed passwords of routes" },
+  hostedZones: { level: 8, title: "DNS challenges at Cloudflare and Hetzner" },
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },
   failover: { level: 8, agents: true, title: "automatic failovers" },

@@ -50,7 +50,7 @@ function visit(name: string, path: string): void {
 beforeAll(async () => {
   expectExit(await operator.bootstrap(), exit.done);
   await aether(`ingress open n1 --address ${entrance.host} --http-port ${entrance.port} --https-port 18443`);
-  await aether(`secret set staff @${write("htpasswd", `ada:$2y$05$${"a".repeat(53)}\n`)}`);
+  await aether(`secret set staff @${write("htpasswd", `ada:$2y$05$${"a".repeat(20)}\n`)}`);
   await deploy("");
   await aether("health");
 }, 180_000);

@@ -11,6 +11,7 @@ import { pageBytesMax, type Route, type RoutingView } from "@aether/core/interna
 import { deriveCa } from "../../../base/pki/cluster-ca.ts";
 import { ipv6Socket, tryListening } from "./free-port.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
+import { hashed } from "./testing/hashes.ts";
 import { freePort, routingOf, sideOf, type TestInstance } from "./testing/instance.ts";
 import { Rig } from "./testing/rig.ts";
 import { Stage } from "./testing/stage.ts";
@@ -84,6 +85,27 @@ for (const proxy of proxyKinds)
       const files = readdirSync(site.rig.folder.path).map(site.rig.folder.pathOf);
       const written = files.flatMap((file) => (statSync(file).isFile() ? readFileSync(file, "utf8") : [])).join();
       expect(written).not.toMatch(/sesame|YW5uOm9wZW4/);
+    });
+
+    it("takes the hashes of htpasswd beside plain passwords, and forgets a password whose hash has changed", async () => {
+      const { bcrypt, apache } = hashed;
+      const ann = login(`ann:${bcrypt.password}`);
+      const routes = [{ ...root, passwordSecret: "htpasswd" }];
+      const patience = { timeout: 30_000 };
+      site.rig.secrets.set("htpasswd", `ann:${bcrypt.hash}\nbob:${apache.hash}\ncy:plain\n`);
+      await site.serve(routes, { passwordRevisions: { htpasswd: 1 } });
+      await expect.poll(() => site.status("/").catch(String), patience).toBe(401);
+      expect(new Set(await Promise.all(Array.from({ length: 30 }, () => site.status("/", ann))))).toEqual(new Set([200]));
+      expect(await site.who("/echo", login(`bob:${apache.password}`))).toMatch(/^\{(?!.*authorization)/);
+      expect(await site.status("/", login("cy:plain"))).toBe(200);
+      for (const wrong of ["ann:", `ann:${bcrypt.hash}`, `eve:${bcrypt.password}`]) expect(await site.status("/", login(wrong))).toBe(401);
+      const guesses = await Promise.all(Array.from({ length: 200 }, (_, guess) => site.status("/", login(`ann:${guess}`))));
+      expect(guesses.filter((status) => status !== 401 && status !== 503)).toEqual([]);
+
+      site.rig.secrets.set("htpasswd", `ann:${apache.hash}`);
+      await site.serve(routes, { passwordRevisions: { htpasswd: 2 } });
+      await expect.poll(() => site.status("/", ann), patience).toBe(401);
+      expect(await site.status("/", login(`ann:${apache.password}`))).toBe(200);
     });
 
     it("answers the preflight of a listed origin itself, and lets nothing else pass the password", async () => {

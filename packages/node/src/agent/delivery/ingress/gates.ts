@@ -61,6 +61,12 @@ export function buildGates(
   });
 }
 
+export const hashedCredentialsOf = ({ credentials }: Gate): Credentials | undefined =>
+  credentials !== "unavailable" && credentials?.hashes !== undefined ? credentials : undefined;
+
+export const hasHashes = (gates: Readonly<Record<string, Gate>> = {}): boolean =>
+  Object.values(gates).some((gate) => hashedCredentialsOf(gate) !== undefined);
+
 /** `guarded` is matched before `route` if it has a longer path on the same host, or a more exact host. */
 function shadowOn(route: HttpRoute, guarded: HttpRoute): Shadow | undefined {
   const prefix = canonicalPrefix(guarded.path);

@@ -24,6 +24,8 @@ export interface ProxyProgram extends Proxy {
   finish(): Promise<void>;
   /** The running process cannot serve this table, and a new one may. */
   isOutdated?(table: ProxyTable): Promise<boolean>;
+  /** Closes what the agent holds open for the process. */
+  close?(): void;
 }
 
 /** What the running proxy was started with. `kind` and `settings` are kept in started.json, and `until` in the file `lease`. */
@@ -118,6 +120,7 @@ export class GuardedProxy implements ProxyProcess {
       await this.#program.finish().catch(() => undefined);
       await this.#folder.end("proxy", graceMs);
     }
+    this.#started?.program.close?.();
     await this.#folder.clear();
     this.#started = null;
   }

@@ -5,11 +5,24 @@ import { hash, randomBytes } from "node:crypto";
 export interface Credentials {
   readonly salt: string;
   readonly digests: readonly string[];
+  /** The users whose passwords the secret does not tell. */
+  readonly hashes?: readonly HashedUser[];
+}
+
+interface HashedUser {
+  readonly user: string;
+  readonly hash: string;
 }
 
 const usersMax = 100;
 /** What htpasswd writes. */
 const passwordHash = /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/;
+/** Caddy's bcrypt has the cost 14, and takes over a second. Each further step doubles that. */
+const supportedHashes = [
+  /^\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}$/,
+  /^\$(?:apr)?1\$[./A-Za-z0-9]{1,8}\$[./A-Za-z0-9]{22}$/,
+  /^\{SHA\}[+/A-Za-z0-9]{27}=$/,
+];
 
 /** `token`: the Base64 after "Basic" in the header Authorization. */
 export const digestOfToken = (token: string, salt: string): string =>
@@ -18,14 +31,27 @@ export const digestOfToken = (token: string, salt: string): string =>
 /** A fault never quotes the secret. */
 export function parseCredentials(text: string, salt = randomBytes(16).toString("hex")): Credentials | { readonly fault: string } {
   const digests = new Array<string>();
+  const hashes = new Array<HashedUser>();
   for (const [at, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === "" || line.startsWith("#")) continue;
-    const password = /^[^:]+:(.+)$/.exec(line)?.[1];
-    if (password === undefined) return { fault: `line ${at + 1} is not USER:PASSWORD` };
+    const hashed = parseHashedUser(line);
+    if (hashed === undefined) {
+      if (!/^[^:]+:.+$/.test(line)) return { fault: `line ${at + 1} is not USER:PASSWORD` };
+      digests.push(digestOfToken(Buffer.from(line).toString("base64"), salt));
+    } else if (supportedHashes.some((pattern) => pattern.test(hashed.hash))) hashes.push(hashed);
     // Taken as it is, the hash would be the password.
-    if (passwordHash.test(password)) return { fault: `line ${at + 1} has a hash; write the password itself` };
-    digests.push(digestOfToken(Buffer.from(line).toString("base64"), salt));
+    else return { fault: `line ${at + 1} has a hash that is damaged, or is none of bcrypt (up to cost 14), MD5 and SHA-1` };
   }
-  if (digests.length === 0) return { fault: "it has no line USER:PASSWORD" };
-  return digests.length > usersMax ? { fault: `it has more than ${usersMax} users` } : { salt, digests };
+  const users = digests.length + hashes.length;
+  if (users === 0) return { fault: "it has no line USER:PASSWORD" };
+  if (users > usersMax) return { fault: `it has more than ${usersMax} users` };
+  return { salt, digests, ...(hashes.length > 0 && { hashes }) };
+}
+
+/** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash. */
+function parseHashedUser(line: string): HashedUser | undefined {
+  const [, user = "", written = ""] = /^([^:]+):([^:]*)/.exec(line) ?? /^\s*(\S+)\s+(\S+)\s*$/.exec(line) ?? [];
+  // Older Caddyfiles have bcrypt in Base64, and the labels of a Compose file have each $ twice.
+  const plain = /^JDJ[A-Za-z0-9+/]{77}$/.test(written) ? atob(written) : written.trim().replaceAll("$$", "$");
+  return passwordHash.test(plain) ? { user: user.trim(), hash: plain } : undefined;
 }

@@ -3,6 +3,7 @@ import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limi
 import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { exchange } from "../control-socket.ts";
+import { hasHashes } from "../gates.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
@@ -61,6 +62,7 @@ export class BuiltinProxy implements ProxyProgram {
 
 function levelOf({ settings, routings, gates }: ProxyTable): number {
   const all = Object.values(routings);
+  if (hasHashes(gates)) return levelFor("passwordHashes");
   if (all.some((one) => listPreflightKeys(one).length > 0)) return levelFor("preflights");
   if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return levelFor("routeControls");
   if (listEntranceOptions(settings).length > 0) return levelFor("entranceOptions");

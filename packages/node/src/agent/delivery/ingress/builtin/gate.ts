@@ -3,14 +3,22 @@ import type { IncomingMessage } from "node:http";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { isInSubnet, type Subnet } from "@aether/core/internal/kernel/ip";
 import type { Gate } from "../gates.ts";
+import { HashChecker } from "../hashes/checker.ts";
 import { parseNetworks, parseVisitor } from "../networks.ts";
 import { ownAnswers, pageType, passwordChallenge, preflightHeaders } from "../own-paths.ts";
-import { digestOfToken } from "../passwords.ts";
+import { digestOfToken, type Credentials } from "../passwords.ts";
 import { canonicalPrefix, isAmbiguous } from "../path-spelling.ts";
 import type { OwnAnswer } from "./router.ts";
 
 /** `name` is the request's host, and `address` the visitor's. */
 type Visit = Readonly<Record<"name" | "path" | "address", string>>;
+
+const hashChecker = new HashChecker();
+const refusals = {
+  right: undefined,
+  wrong: { status: 401, text: `${ownAnswers.unauthorized}\n`, headers: { "www-authenticate": passwordChallenge } },
+  busy: { status: 503, text: `${ownAnswers.noPasswords}\n` },
+};
 
 /** The answer with the user's page in place of its text. */
 export const withPage = (answer: OwnAnswer, page: string | undefined): OwnAnswer =>
@@ -34,14 +42,11 @@ export class GateCheck {
     const { credentials, preflightOrigins, maintenance } = this.gate;
     if (this.#isMisspelled(visit)) return { status: 400, text: `${ownAnswers.ambiguousPath}\n` };
     if (!admits(this.#allowed, visit.address)) return { status: 403, text: `${ownAnswers.forbidden}\n` };
-    if (credentials === "unavailable") return { status: 503, text: `${ownAnswers.noPasswords}\n` };
+    if (credentials === "unavailable") return refusals.busy;
     const isPreflight = method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
     if (isPreflight && preflightOrigins?.includes(headers.origin ?? "") === true) return answerPreflight(headers);
-    if (credentials !== undefined) {
-      const token = /^basic +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
-      if (!credentials.digests.includes(digestOfToken(token, credentials.salt)))
-        return { status: 401, text: `${ownAnswers.unauthorized}\n`, headers: { "www-authenticate": passwordChallenge } };
-    }
+    const refusal = credentials && validatePassword(credentials, headers.authorization ?? "", visit.address);
+    if (refusal !== undefined) return refusal;
     if (maintenance === undefined || admits(this.#allowedInMaintenance, visit.address)) return undefined;
     const notice = { "retry-after": String(maintenance.retryAfterS), "cache-control": "no-store" };
     return withPage({ status: 503, text: `${ownAnswers.maintenance}\n`, headers: notice }, maintenance.page);
@@ -54,6 +59,14 @@ export class GateCheck {
     const hosts = ["", name, wildcardOver(name)];
     return isAmbiguous(path) || shadows.some(({ host, prefix }) => hosts.includes(host) && canonical.startsWith(prefix));
   }
+}
+
+function validatePassword(credentials: Credentials, authorization: string, address: string): OwnAnswer | undefined {
+  const token = /^basic +(\S+)$/i.exec(authorization)?.[1] ?? "";
+  if (credentials.digests.includes(digestOfToken(token, credentials.salt))) return undefined;
+  const verdict = hashChecker.check(credentials, token, address);
+  if (typeof verdict === "string") return refusals[verdict];
+  return { ...refusals.busy, afterCheck: verdict.then((found) => refusals[found]) };
 }
 
 function answerPreflight(asked: IncomingMessage["headers"]): OwnAnswer {

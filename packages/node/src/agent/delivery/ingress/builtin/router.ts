@@ -46,6 +46,8 @@ export interface OwnAnswer {
   readonly location?: string;
   /** By lower-case name. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** The password is still being checked. This gives the real answer, or undefined if the request is to be routed again. */
+  readonly afterCheck?: Promise<OwnAnswer | undefined>;
 }
 
 /** `cookie`: for a visitor who has none yet. `fallback`: for when all instances of `pool` have failed. */

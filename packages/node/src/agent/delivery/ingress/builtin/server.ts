@@ -20,7 +20,7 @@ import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
 import { controlSocket, type Order } from "./client.ts";
 import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade, hasBody } from "./forward.ts";
-import { noHttp2, Router } from "./router.ts";
+import { noHttp2, Router, type Destination, type OwnAnswer } from "./router.ts";
 
 const connectionsMax = 50_000;
 const httpOptions = {
@@ -176,20 +176,26 @@ class BuiltinServer {
     // The newest response of each socket, so that `#refuse` does not write into the middle of one.
     const answers = new WeakMap<object, ServerResponse>();
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
-      const found = this.#router.ofRequest(request);
       answers.set(request.socket, response);
-      if ("pool" in found) forwardRequest(request, response, found);
-      else answer(response, found);
+      this.#route(request, (found) => ("pool" in found ? forwardRequest(request, response, found) : answer(response, found)));
     };
     server.on("request", serve).on("checkContinue", serve);
     server.on("clientError", (error, client) =>
       this.#refuse(error, client as Socket, answers.get(client)?.writableFinished === false),
     );
     return server.on("upgrade", (request: IncomingMessage, client: Socket, head: Buffer) => {
-      const found = this.#router.ofRequest(request);
       client.on("error", () => undefined);
-      if ("pool" in found) forwardUpgrade(request, client, head, found);
-      else answerRaw(client, found);
+      this.#route(request, (found) => ("pool" in found ? forwardUpgrade(request, client, head, found) : answerRaw(client, found)));
+    });
+  }
+
+  /** A request whose password had to be checked is routed again, because the routes may have changed meanwhile. */
+  #route(request: IncomingMessage, use: (found: Destination | OwnAnswer) => void): void {
+    const found = this.#router.ofRequest(request);
+    if ("pool" in found || found.afterCheck === undefined) return use(found);
+    void found.afterCheck.then((refusal) => {
+      if (request.socket.destroyed) return undefined;
+      return refusal === undefined ? this.#route(request, use) : use(refusal);
     });
   }
 

@@ -20,7 +20,7 @@ it("example.cfg is what an entrance behind a load balancer gets for a site, a gR
     ["site", { routing: "site", instance: "site.0", pool: 1, address: "10.0.0.1:20001", concurrency: 100 }],
     ["api", { routing: "api", instance: "api.0", pool: 2, address: "10.0.0.2:20002", concurrency: 0, http2: true }],
   ]);
-  const rendered = renderConfiguration(settings, { pools: 2, tcpPorts: [5432], http2: "judged" }, servers);
+  const rendered = renderConfiguration(settings, { pools: 2, tcpPorts: [5432], http2: "judged", hashes: "checked" }, servers);
 
   const example = join(import.meta.dirname, "example.cfg");
   if (process.env["AETHER_WRITE_DOCS"] === "1") writeFileSync(example, rendered);

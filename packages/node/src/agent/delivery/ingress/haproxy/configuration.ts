@@ -17,7 +17,7 @@ import { visitorCookie } from "@aether/core/internal/delivery/routing/plan";
 import { rememberedMs, requestCharsMax } from "../failed-requests.ts";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
-import { connectionGateRules, errorBody, errorTypeRule, plainText } from "./gate-rules.ts";
+import { connectionGateRules, errorBody, errorTypeRule, hashScript, hashScriptFile, plainText } from "./gate-rules.ts";
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
 import { backupPrefix, http2Lane, isRequestLane, lanesOf, mapNames, type Server } from "./layout.ts";
 import { cfg } from "./template.ts";
@@ -34,6 +34,8 @@ export interface Frame {
   readonly rules?: string | undefined;
   /** Set once any side speaks HTTP/2. `judged`: a Lua filter counts the gRPC errors in trailers. `unjudged`: this HAProxy has no Lua. */
   readonly http2?: "judged" | "unjudged" | undefined;
+  /** Set once any route has hashed passwords. `unchecked`: this HAProxy has no Lua. */
+  readonly hashes?: "checked" | "unchecked" | undefined;
   /** Set once any server has a source address. Until then the worker runs as `nobody`. */
   readonly uid?: number | undefined;
 }
@@ -81,8 +83,8 @@ const roles = {
  * that started it. A reworded comment is not worth a reload.
  */
 export function rulesDigest(settings: EntranceSettings): string {
-  const configuration = renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map());
-  return digestOf(configuration.replaceAll(/^ *(#.*)?\n/gm, "") + grpcScript);
+  const configuration = renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged", hashes: "checked" }, new Map());
+  return digestOf(configuration.replaceAll(/^ *(#.*)?\n/gm, "") + grpcScript + hashScript);
 }
 
 export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
@@ -96,7 +98,7 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
       ${connectionRules(settings)}
       tcp-request session set-var(sess.client) src,regsub(^::ffff:,)
 
-      ${requestRules(settings, limits)}
+      ${requestRules(settings, limits, frame)}
 
       ${answerRules(limits, frame)}
 
@@ -157,7 +159,7 @@ export function renderRelayConfiguration(settings: EntranceSettings, frame: Fram
   return `${configuration}\n`;
 }
 
-const globalAndDefaults = (limits: Limits, { http2, uid = nobody }: Frame): string => cfg`
+const globalAndDefaults = (limits: Limits, { http2, hashes, uid = nobody }: Frame): string => cfg`
   global
     noreuseport
     fd-hard-limit 131072
@@ -168,6 +170,7 @@ const globalAndDefaults = (limits: Limits, { http2, uid = nobody }: Frame): stri
     tune.maxrewrite ${rewriteBytes}
     tune.http.maxhdr ${4 * headerLinesMax}
     ${http2 === "judged" && `lua-load-per-thread ${grpcScriptFile}`}
+    ${hashes === "checked" && `lua-load ${hashScriptFile}`}
     ${process.getuid?.() === 0 && [`uid ${uid}`, `gid ${nobody}`]}
 
   defaults tcp
@@ -207,7 +210,7 @@ const rowOfHost = "hex,concat(:,txn.path),map_beg(routes.map)";
 const proof = `path,bytes(${challengePath.length}),hex,map(challenges.map)`;
 
 /** HAProxy cannot skip a rule, but `allow` ends them all. So the rules that fewer routes need come later, after an `allow` for the others. */
-const requestRules = (settings: EntranceSettings, limits: Limits): string => cfg`
+const requestRules = (settings: EntranceSettings, limits: Limits, { hashes }: Frame): string => cfg`
   http-request set-var(txn.size) url,length
   acl large_request req.hdrs,length,add(txn.size) gt ${limits.headerBytes}
   acl large_request req.fhdr_cnt() gt ${headerLinesMax}
@@ -237,7 +240,7 @@ const requestRules = (settings: EntranceSettings, limits: Limits): string => cfg
   http-request set-var(txn.pool) var(txn.pool),field(1,~) if { var(txn.route) -m found }
   http-request allow if { var(txn.pool) -m len le 6 }
 
-  ${optionRules(settings)}
+  ${optionRules(settings, hashes === "checked")}
 
   acl sticky var(txn.salt) -m len gt 1
   ${planRules("http-request", "allow")}

@@ -3,6 +3,7 @@
  * STEPS has a letter for each step that applies, and the last two fields are keys of pages.map. All else is in gates.map, under keys that
  * begin with the ID. That is a digest of the gate, so one change of the route's row replaces a whole gate.
  */
+import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Gate } from "../gates.ts";
 import { parseNetworks } from "../networks.ts";
 import { ownAnswers, pageType, passwordChallenge, preflightHeaders } from "../own-paths.ts";
@@ -13,16 +14,21 @@ import { cfg } from "./template.ts";
 
 type GateMaps = Readonly<Record<"gates" | "pages", Map<string, string>>>;
 
-const steps = { spelling: "s", allow: "a", closed: "c", preflight: "o", password: "p", maintenance: "m" };
+const steps = { spelling: "s", allow: "a", closed: "c", preflight: "o", password: "p", hashes: "h", maintenance: "m" };
 
 const hex = (bytes: string): string => Buffer.from(bytes, "latin1").toString("hex").toUpperCase();
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
+
+export const hashScriptFile = "hashes.lua";
+export const hashScript = embed(import.meta.url, "./hashes.lua");
+
+export const gateIdOf = (gate: Gate): string => digestOf(JSON.stringify(gate));
 
 /** Adds the gate's rows to the maps, and returns the fields for its route's row. */
 export function addGate(gate: Gate, maps: GateMaps): string {
   const { shadows, allow, credentials, preflightOrigins, maintenance, errorPage } = gate;
   const known = credentials === "unavailable" ? undefined : credentials;
-  const id = digestOf(JSON.stringify(gate));
+  const id = gateIdOf(gate);
   const keysByStep = {
     [steps.spelling]: shadows?.map(({ host, prefix }) => `${hex(host)}:${hex(prefix)}`),
     [steps.allow]: allow && networkKeys(allow),
@@ -30,6 +36,7 @@ export function addGate(gate: Gate, maps: GateMaps): string {
     // Keys match as prefixes, so the colon keeps a longer name out.
     [steps.preflight]: preflightOrigins?.map((origin) => `${hex(origin)}:`),
     [steps.password]: known?.digests,
+    [steps.hashes]: known?.hashes && [],
     [steps.maintenance]: maintenance && networkKeys(maintenance.allow),
   };
   let letters = "-";
@@ -71,7 +78,12 @@ const openingRules = (rule: string, fields: string, first: number, visitor: stri
   ${rule} set-var-fmt(txn.address) %[var(txn.address),length]:%[var(txn.address)] if { var(txn.address) -m found }
 `;
 
-export function requestGateRules(): string {
+const hashRules = (): string => cfg`
+  http-request lua.check_hash if ${has("hashes")} { var(txn.login) -m found } !${isListed("password", "login")}
+  http-request return status 503 ${plainText(ownAnswers.noPasswords)} if { var(txn.verdict) -m str busy }
+`;
+
+export function requestGateRules(checksHashes: boolean): string {
   const salt = "var(txn.options),field(7,|)";
   const retryAfter = "var(txn.options),field(8,|)";
   const errorPage = "var(txn.options),field(9,|)";
@@ -111,7 +123,8 @@ export function requestGateRules(): string {
     http-request return status 200 ${permission} if ${has("preflight")} ${isListed("preflight", "preflight")}
     http-request set-var(txn.secret_salt) ${salt} if ${has("password")}
     http-request set-var(txn.login) ${loginDigest} if ${has("password")}
-    http-request return status 401 ${challenge} if ${has("password")} !${isListed("password", "login")}
+    ${checksHashes && hashRules()}
+    http-request return status 401 ${challenge} if ${has("password")} !${isListed("password", "login")} !{ var(txn.verdict) -m str right }
     http-request del-header authorization if ${has("password")}
 
     # The pages for maintenance and for errors.

@@ -14,6 +14,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { answerMs } from "../control-socket.ts";
 import { ipv6Faults, ipv6Socket, obstacleAt, tryListening } from "../free-port.ts";
+import { hasHashes } from "../gates.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import { proxyUids } from "../network-ports.ts";
 import type { Cut, Draining, ProxyReading, ProxyTable } from "../ports.ts";
@@ -22,7 +23,9 @@ import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
 import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type Frame } from "./configuration.ts";
 import { poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
+import { hashScript, hashScriptFile } from "./gate-rules.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
+import { HashSocket } from "./hash-socket.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
@@ -61,6 +64,7 @@ export class Haproxy implements ProxyProgram {
   readonly #api: RuntimeApi;
   readonly #pools: Pools;
   readonly #certificates: HaproxyCertificates;
+  readonly #hashSocket: HashSocket;
   /** The worker's servers and maps. Null after a failure and in a new agent; they are then read from HAProxy. */
   #state: WorkerState | null = null;
   #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string>; readonly table: ProxyTable } | null = null;
@@ -72,7 +76,10 @@ export class Haproxy implements ProxyProgram {
     this.#api = new RuntimeApi(folder);
     this.#pools = new Pools(folder);
     this.#certificates = new HaproxyCertificates(folder, this.#api);
+    this.#hashSocket = new HashSocket(folder);
   }
+
+  close = (): void => this.#hashSocket.close();
 
   async prepare(table: ProxyTable): Promise<readonly string[]> {
     const { frame, layout } = await this.#plan(table);
@@ -96,6 +103,7 @@ export class Haproxy implements ProxyProgram {
   async apply(table: ProxyTable): Promise<readonly string[]> {
     const { frame, layout, faults } = await this.#plan(table);
     this.#pools.save();
+    await this.#hashSocket.follow(table);
     if (!isDeepStrictEqual(frame, this.#pools.frame)) await this.#reload(table, frame, layout);
     const { commands, next } = changesTo(this.#state ?? (await this.#readState()), layout);
     this.#state = null;
@@ -194,11 +202,15 @@ export class Haproxy implements ProxyProgram {
     }
     const layout = buildLayout(table, this.#pools.bySide, tcpPorts, this.#role.countsRoutes);
     for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
-    let { http2 } = this.#pools.frame;
+    let { http2, hashes } = this.#pools.frame;
     if (Object.values(table.routings).some(usesHttp2)) {
       http2 ??= (await hasLua()) ? "judged" : "unjudged";
       if (http2 === "unjudged")
         faults.push("this HAProxy has no Lua, so a gRPC call that fails in its trailer counts as no error");
+    }
+    if (hasHashes(table.gates)) {
+      hashes ??= (await hasLua()) ? "checked" : "unchecked";
+      if (hashes === "unchecked") faults.push("this HAProxy has no Lua, so it refuses all users whose passwords are hashed");
     }
     tcpPorts.sort((a, b) => a - b);
     const ipv6Ports = new Array<number>();
@@ -209,7 +221,7 @@ export class Haproxy implements ProxyProgram {
     }
     const hasSource = [...layout.servers.values()].some(({ source }) => source !== undefined);
     const uid = hasSource ? this.#role.uid : this.#pools.frame.uid;
-    const frame = { pools, tcpPorts, ipv6Ports, rules: rulesDigest(table.settings), http2, uid };
+    const frame = { pools, tcpPorts, ipv6Ports, rules: rulesDigest(table.settings), http2, hashes, uid };
     return { frame, layout, faults };
   }
 
@@ -217,6 +229,7 @@ export class Haproxy implements ProxyProgram {
     for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
     this.#folder.write("latency.map", latencyMap);
     this.#folder.write(grpcScriptFile, grpcScript);
+    this.#folder.write(hashScriptFile, hashScript);
     this.#folder.write("haproxy.cfg", this.#role.render(settings, frame, servers));
   }
 

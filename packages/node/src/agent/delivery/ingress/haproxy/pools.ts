@@ -8,7 +8,7 @@ import { sideKey, type Server } from "./layout.ts";
 /** Pools that are configured in advance, because adding a backend takes a reload. */
 const poolsMin = 64;
 
-interface Stored extends Pick<Frame, "rules" | "http2" | "ipv6Ports" | "uid"> {
+interface Stored extends Pick<Frame, "rules" | "http2" | "hashes" | "ipv6Ports" | "uid"> {
   readonly pools: readonly (readonly [string, number])[];
   readonly servers: readonly (readonly [string, Server])[];
   readonly spent: readonly (readonly [number, Spent])[];
@@ -45,6 +45,7 @@ export class Pools {
       ipv6Ports: stored?.ipv6Ports,
       rules: stored?.rules,
       http2: stored?.http2,
+hashes: stored?.hashes,
       uid: stored?.uid,
     };
   }
@@ -75,6 +76,7 @@ export class Pools {
       size: frame.pools,
       rules: frame.rules,
       http2: frame.http2,
+hashes: frame.hashes,
       uid: frame.uid,
     };
     this.#folder.write("pools.json", JSON.stringify(stored));

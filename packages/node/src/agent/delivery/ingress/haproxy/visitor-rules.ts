@@ -84,7 +84,7 @@ function trustHeader(name: keyof typeof forwardedPatterns): string {
 }
 
 /** `withOptions` in layout.ts writes the row that these rules take apart. */
-export const optionRules = ({ httpsPort }: EntranceSettings): string => cfg`
+export const optionRules = ({ httpsPort }: EntranceSettings, checksHashes = false): string => cfg`
   # A row with options is HTTPS|HOST|PREFIX|ROW, which a gate may follow.
   http-request set-var(txn.options) var(txn.pool) if { var(txn.pool) -m sub | }
   http-request set-var(txn.pool) var(txn.options),field(4,|)
@@ -104,7 +104,7 @@ export const optionRules = ({ httpsPort }: EntranceSettings): string => cfg`
   # The route has no prefix to strip, no plan and no gate.
   http-request allow if { var(txn.options) -m reg '^[^|]+[|][^|]+[|]-[|][0-9]+$' }
 
-  ${requestGateRules()}
+  ${requestGateRules(checksHashes)}
 
   # Strip the prefix. 2.6 cuts no text at a length that is a variable, so the pattern finds the prefix again in PREFIX PATH.
   http-request set-var(txn.strip) var(txn.options),field(3,|),b64dec,concat() if { var(txn.options),field(3,|) -m len gt 1 }
