@@ -157,8 +157,16 @@ async function carriedProgram(entry: string, filter: RegExp, name: string) {
   return { plugin, metafile };
 }
 
-const composeConverter = await carriedProgram("packages/node/src/sources/git/compose/converter-main.ts", /compose\/converter-program\.ts$/, "converterProgram");
-const hashThread = await carriedProgram("packages/node/src/agent/delivery/ingress/hashes/thread-main.ts", /hashes\/thread-program\.ts$/, "threadProgram");
+const composeConverter = await carriedProgram(
+  "packages/node/src/sources/git/compose/converter-main.ts",
+  /compose\/converter-program\.ts$/,
+  "converterProgram",
+);
+const hashThread = await carriedProgram(
+  "packages/node/src/agent/delivery/ingress/hashes/thread-main.ts",
+  /hashes\/thread-program\.ts$/,
+  "threadProgram",
+);
 
 const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {

@@ -131,23 +131,25 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["ingress", "tls", "zone", "set"],
     summary: "Name a zone in which the cluster may answer the DNS challenge",
-    about: "What no flag names stays as it is. A new zone needs --server, --key-name and --secret.",
+    about: "What no flag names stays as it is. A new zone needs --secret, and either --provider or --server and --key-name.",
     examples: [
+      { line: "aether ingress tls zone set example.com --provider cloudflare --secret '${secrets:dns/token}'", about: "" },
       {
         line: "aether ingress tls zone set example.com --server ns1 --key-name aether --secret '${secrets:dns/acme}'",
         about: "",
       },
       { line: "aether ingress tls zone set acme.example.net --delegated example.com", about: "for a domain with a CNAME" },
     ],
-    args: [{ name: "zone", about: "a zone that takes dynamic updates" }],
+    args: [{ name: "zone", about: "a zone at a provider, or one that takes dynamic updates" }],
     flags: [
+      { ...text("provider", "NAME", "cloudflare or hetzner"), completion: ["cloudflare", "hetzner"] },
       text("server", "HOST[:PORT]", "its primary name server"),
       text("key-name", "NAME", "of the TSIG key"),
       {
         ...text("algorithm", "NAME", "of the key (default: hmac-sha256)"),
         completion: ["hmac-sha256", "hmac-sha384", "hmac-sha512"],
       },
-      text("secret", "REFERENCE", "the key, under dns/"),
+      text("secret", "REFERENCE", "the API token or the key, under dns/"),
       text("delegated", "A,B", "domains whose _acme-challenge.NAME is a CNAME for NAME.ZONE; or none"),
       { ...text("all-hosts", "on|off", "not only wildcards and their apexes (default off)"), completion: ["on", "off"] },
       text("name-servers", "A,B", "which must have a record; none (default): those of its NS records"),

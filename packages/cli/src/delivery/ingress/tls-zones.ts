@@ -1,6 +1,6 @@
 /** `aether ingress tls zone set|list|remove`. */
-import type { AcmeZoneShown } from "@aether/core/internal/delivery/certificate/routes";
-import { AcmeZone } from "@aether/core/internal/delivery/certificate/zone-events";
+import type { AcmeZoneShown, HostedZoneShown } from "@aether/core/internal/delivery/certificate/routes";
+import { AcmeZone, HostedZone, type AnyZone } from "@aether/core/internal/delivery/certificate/zone-events";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -17,7 +17,10 @@ import { withEntrances } from "./entrances.ts";
 const help = "see: aether ingress tls zone set --help";
 const defaults = { algorithm: "hmac-sha256", delegated: [], allHosts: false, nameServers: [], propagationMs: 120_000 } as const;
 
-const flags: FieldFlags<Partial<AcmeZone>> = {
+type ZoneFields = Partial<AcmeZone & HostedZone>;
+
+const flags: FieldFlags<ZoneFields> = {
+  provider: ["provider", (text) => text.toLowerCase()],
   server: ["server", withDnsPort],
   keyName: ["key-name", domainName],
   algorithm: ["algorithm", (text) => text.toLowerCase()],
@@ -26,9 +29,9 @@ const flags: FieldFlags<Partial<AcmeZone>> = {
   nameServers: ["name-servers", (text) => parseList(text).map(withDnsPort)],
 };
 
-const columns: readonly Column<AcmeZoneShown>[] = [
+const columns: readonly Column<AcmeZoneShown | HostedZoneShown>[] = [
   { title: "ZONE", cell: ({ name }) => name },
-  { title: "SERVER", cell: ({ server }) => server },
+  { title: "SERVER", cell: (zone) => ("provider" in zone ? zone.provider : zone.server) },
   { title: "FOR", cell: ({ allHosts }) => (allHosts ? "all hosts" : "wildcards") },
   { title: "DELEGATED", cell: ({ delegated }) => delegated.join(",") || "-" },
   { title: "RECORDS", cell: ({ records }) => String(records.length), right: true },
@@ -44,12 +47,16 @@ const withZones =
       return exit.done;
     });
 
-const readZone = async (api: Api, name: string) => (await clientOf(api).tls.listZones()).zones.find((zone) => zone.name === name);
+async function readZone(api: Api, name: string) {
+  const { zones, hostedZones = [] } = await clientOf(api).tls.listZones();
+  return [...zones, ...hostedZones].find((zone) => zone.name === name);
+}
 
 export const list = withZones(async (api, call, shell) => {
   const answer = await clientOf(api).tls.listZones();
-  const table = renderTable(columns, answer.zones, call.output === "wide", shell.columns).trimEnd();
-  printResult(call, shell, answer, answer.zones.length === 0 ? `there is no zone; ${help}` : table);
+  const zones = [...answer.zones, ...(answer.hostedZones ?? [])];
+  const table = renderTable(columns, zones, call.output === "wide", shell.columns).trimEnd();
+  printResult(call, shell, answer, zones.length === 0 ? `there is no zone; ${help}` : table);
 });
 
 export const set = withZones(async (api, call, shell) => {
@@ -59,19 +66,30 @@ export const set = withZones(async (api, call, shell) => {
   if (allHosts !== "on" && allHosts !== "off") throw usage("--all-hosts must be on or off", help);
   const propagationMs = call.duration("propagation-timeout") ?? before.propagationMs;
   if (propagationMs < 1_000 || propagationMs > 3_600_000) throw usage("--propagation-timeout must be from 1s to 1h", help);
-  const zone = withFlags<Partial<AcmeZone>>(
-    call,
-    { ...before, allHosts: allHosts === "on", propagationMs },
-    AcmeZone.fields,
-    flags,
-  );
-  const missing = (["server", "keyName", "secret"] as const).flatMap((key) =>
-    zone[key] === undefined ? `--${flags[key]?.[0]}` : [],
-  );
-  if (missing.length > 0) throw usage(`zone ${printable(name)} needs ${missing.join(", ")}`, help);
-  await clientOf(api).tls.setZone(name, once({ body: zone as AcmeZone }));
+  const earlier: ZoneFields = { ...before, allHosts: allHosts === "on", propagationMs };
+  const zone = completeZone(call, name, withFlags(call, earlier, { ...AcmeZone.fields, ...HostedZone.fields }, flags));
+  if ("provider" in zone) {
+    await requireFeature(api, "hostedZones", "--provider");
+    // The earlier secret would be sent to a company that it is not meant for.
+    if (zone.provider !== earlier.provider && call.text("secret") === undefined)
+      throw usage("another provider needs its own --secret", help);
+  }
+  await clientOf(api).tls.setZone(name, once({ body: zone }));
   printResult(call, shell, { name, ...zone }, `DNS challenges are answered in ${name}; see: aether ingress tls list`);
 });
+
+/** A zone has a provider or a server. The flag of the one replaces the other. */
+function completeZone(call: Invocation, name: string, fields: ZoneFields): AnyZone {
+  const { provider, server, keyName, algorithm, ...shared } = fields;
+  const namesServer = ["server", "key-name", "algorithm"].some((flag) => call.text(flag) !== undefined);
+  if (namesServer && call.text("provider") !== undefined)
+    throw usage("--provider excludes --server, --key-name and --algorithm", help);
+  const isHosted = provider !== undefined && !namesServer;
+  const needed = isHosted ? (["secret"] as const) : (["server", "keyName", "secret"] as const);
+  const missing = needed.flatMap((key) => (fields[key] === undefined ? `--${flags[key]?.[0]}` : []));
+  if (missing.length > 0) throw usage(`zone ${printable(name)} needs ${missing.join(", ")}`, help);
+  return (isHosted ? { provider, ...shared } : { server, keyName, algorithm, ...shared }) as AnyZone;
+}
 
 export const remove = withZones(async (api, call, shell) => {
   const name = domainName(call.arg("zone"));

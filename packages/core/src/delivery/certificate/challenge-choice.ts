@@ -11,11 +11,11 @@ import type { World } from "../../kernel/world.ts";
 import { isHostGranted } from "../../workloads/tenant/grants.ts";
 import { isWildcard } from "../routing/plan.ts";
 import { acmeZones, certificates } from "./state.ts";
-import type { AcmeZone } from "./zone-events.ts";
+import type { AnyZone } from "./zone-events.ts";
 
 export type ChallengeChoice =
   | { readonly kind: "http" }
-  | { readonly kind: "dns"; readonly zoneName: string; readonly zone: AcmeZone; readonly recordName: string }
+  | { readonly kind: "dns"; readonly zoneName: string; readonly zone: AnyZone; readonly recordName: string }
   | { readonly kind: "none"; readonly why: string };
 
 const isAtOrBelow = (name: string, domain: string): boolean => name === domain || name.endsWith(`.${domain}`);

@@ -5,7 +5,7 @@ import { defineCommand } from "../../kernel/define.ts";
 import { Host } from "../routing/spec.ts";
 import { Sealed } from "../../workloads/secret/events.ts";
 import { AcmeServer, Challenge, failed, inspected, issued } from "./events.ts";
-import { AcmeZone, ChallengeRecord } from "./zone-events.ts";
+import { AnyZone, ChallengeRecord } from "./zone-events.ts";
 
 const member = { roles: ["member"], id: Host } as const;
 
@@ -38,7 +38,7 @@ export const RecordAcmeAccount = defineCommand({ ...member, type: "RecordAcmeAcc
 const ofOperator = { roles: ["operator"], id: DomainName } as const;
 const ofLeader = { roles: ["member"], id: DomainName, fields: { record: ChallengeRecord } } as const;
 
-export const SetAcmeZone = defineCommand({ ...ofOperator, type: "SetAcmeZone", fields: { zone: AcmeZone } });
+export const SetAcmeZone = defineCommand({ ...ofOperator, type: "SetAcmeZone", fields: { zone: AnyZone } });
 export const RemoveAcmeZone = defineCommand({ ...ofOperator, type: "RemoveAcmeZone", fields: {} });
 export const AnnounceAcmeRecord = defineCommand({ ...ofLeader, type: "AnnounceAcmeRecord" });
 export const ForgetAcmeRecord = defineCommand({ ...ofLeader, type: "ForgetAcmeRecord" });

@@ -12,7 +12,7 @@ import { acmeId, RemoveAcmeZone, RenewCertificate, SetAcmeServer, SetAcmeZone } 
 import { AcmeServer, Wanted } from "./events.ts";
 import { givenFault } from "./given-fault.ts";
 import { acmeServers, acmeZones, certificates, inspectionOf, isRouted, type CertificateRow } from "./state.ts";
-import { AcmeZone, ChallengeRecord } from "./zone-events.ts";
+import { AcmeZone, AnyZone, ChallengeRecord, HostedZone } from "./zone-events.ts";
 
 export const HostCertificate = named(
   "HostCertificate",
@@ -44,6 +44,12 @@ export const AcmeZoneShown = named(
   Schema.Struct({ name: Schema.String, ...AcmeZone.fields, records: Schema.Array(ChallengeRecord) }),
 );
 export type AcmeZoneShown = typeof AcmeZoneShown.Type;
+
+export const HostedZoneShown = named(
+  "HostedZone",
+  Schema.Struct({ name: Schema.String, ...HostedZone.fields, records: Schema.Array(ChallengeRecord) }),
+);
+export type HostedZoneShown = typeof HostedZoneShown.Type;
 
 function showCertificate(host: string, row: CertificateRow, now: number): HostCertificate {
   const { source, secret, issued, failure } = row;
@@ -131,13 +137,18 @@ export const tlsRoutes = routeGroup("tls", "The certificates that entrances show
     roles: readers,
     summary: "The DNS zones in which ACME's DNS challenge is answered",
     query: consistency,
-    success: Schema.Struct({ index: Count, zones: Schema.Array(AcmeZoneShown) }),
-    read: (world, { index }) => ({
-      index,
-      zones: [...world.all(acmeZones)]
-        .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-        .map(({ id: name, row: { zone, records } }) => ({ name, ...zone, records })),
+    description: "`zones` take dynamic updates, and `hostedZones` are at a provider.",
+    success: Schema.Struct({
+      index: Count,
+      zones: Schema.Array(AcmeZoneShown),
+      hostedZones: Schema.optionalKey(Schema.Array(HostedZoneShown)),
     }),
+    read: (world, { index }) => {
+      const all = [...world.all(acmeZones)]
+        .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+        .map(({ id: name, row: { zone, records } }) => ({ name, ...zone, records }));
+      return { index, zones: all.filter((zone) => "server" in zone), hostedZones: all.filter((zone) => "provider" in zone) };
+    },
   }),
   setZone: route({
     method: "PUT",
@@ -145,7 +156,7 @@ export const tlsRoutes = routeGroup("tls", "The certificates that entrances show
     roles: ["operator"],
     summary: "Name a DNS zone for ACME's DNS challenge, or change it",
     params: { name: Schema.String },
-    payload: AcmeZone,
+    payload: AnyZone,
     success: Written,
     command: (_world, { params, payload }) => SetAcmeZone.unparsed(params.name, { zone: payload }),
   }),

@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { AcmeServer, CertificateEvent, Inspection, Wanted } from "./events.ts";
 import type { CertificateView } from "./view.ts";
-import type { AcmeZone, ChallengeRecord } from "./zone-events.ts";
+import type { AnyZone, ChallengeRecord } from "./zone-events.ts";
 
 export interface CertificateRow extends Wanted {
   readonly issued: {
@@ -46,7 +46,7 @@ export const openOrderMs = 600_000;
 export const acmeServers: Table<AcmeServer> = { name: "acme" };
 
 export interface AcmeZoneRow {
-  readonly zone: AcmeZone;
+  readonly zone: AnyZone;
   /** The TXT records that the leader may have added, and has not removed yet. */
   readonly records: readonly ChallengeRecord[];
 }

@@ -1,9 +1,11 @@
 /** The noun `acme-zone`: its rules, its rows, and its part in backups. */
+import { supports } from "../../cluster/cluster/state.ts";
 import { clusterRefusal } from "../ingress/abilities.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { foreignEvent, type DomainEvent } from "../../kernel/event.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { AnnounceAcmeRecord, ForgetAcmeRecord, RemoveAcmeZone, SetAcmeZone } from "./commands.ts";
@@ -12,10 +14,11 @@ import { acmeZones, certificates, isRouted, type AcmeZoneRow } from "./state.ts"
 import {
   AcmeRecordAnnounced,
   AcmeRecordRemoved,
-  AcmeZone,
+  AnyZone,
   acmeZoneEvents,
   AcmeZoneRemoved,
   AcmeZoneSet,
+  HostedZoneSet,
   type AcmeZoneEvent,
 } from "./zone-events.ts";
 
@@ -25,12 +28,16 @@ const recordsPerHostMax = 4;
 
 const noZone = (id: string) => reject("not_found", `there is no zone ${id}`, "see: aether ingress tls zone list");
 
+const zoneSet = (id: string, zone: AnyZone) =>
+  "provider" in zone ? HostedZoneSet.of(id, { zone }) : AcmeZoneSet.of(id, { zone });
+
 const rules = [
   SetAcmeZone.decidedBy((world, { id, zone }) => {
     const row = world.get(acmeZones, id)?.row;
     if (row === undefined && world.count(acmeZones) >= zonesMax)
       return reject("too_many", `the cluster has ${zonesMax} zones`, "remove one, or delegate several domains to one zone");
-    const set = isSameJson(row?.zone, zone) ? [] : [AcmeZoneSet.of(id, { zone })];
+    if ("provider" in zone && !supports(world, "hostedZones")) return refuseFeature("hostedZones");
+    const set = isSameJson(row?.zone, zone) ? [] : [zoneSet(id, zone)];
     return (
       clusterRefusal(world, "the DNS challenge", "dnsChallenge") ?? {
         events: [...set, ...retries(world, [id, ...zone.delegated])],
@@ -59,7 +66,7 @@ const retries = (world: World, domains: readonly string[]): readonly DomainEvent
     .map((host) => CertificateRenewalOrdered.of(host, {}));
 
 function evolveZone(row: AcmeZoneRow | undefined, event: AcmeZoneEvent): AcmeZoneRow | undefined {
-  if (event.type === "AcmeZoneSet") return { zone: event.zone, records: row?.records ?? [] };
+  if (event.type === "AcmeZoneSet" || event.type === "HostedZoneSet") return { zone: event.zone, records: row?.records ?? [] };
   if (row === undefined) throw new Error(`${event.type} of zone ${event.id}, which does not exist`);
   switch (event.type) {
     case "AcmeRecordAnnounced": {
@@ -83,9 +90,9 @@ const backup: BackupCodec<AcmeZoneRow> = {
   upcast: {},
   wanted: ({ zone }) => zone,
   observed: ({ records }) => ({ records }),
-  row: (wanted, observed) => ({ zone: wanted as AcmeZone, records: [], ...(observed as object) }),
+  row: (wanted, observed) => ({ zone: wanted as AnyZone, records: [], ...(observed as object) }),
   restore: (id, _now, wanted) =>
-    wanted === undefined ? [AcmeZoneRemoved.of(id, {})] : decoded(AcmeZone, wanted, (zone) => [AcmeZoneSet.of(id, { zone })]),
+    wanted === undefined ? [AcmeZoneRemoved.of(id, {})] : decoded(AnyZone, wanted, (zone) => [zoneSet(id, zone)]),
 };
 
 export const acmeZone = defineNoun({ ...acmeZones, events: acmeZoneEvents, commands: rules, evolve: evolveZone, backup });

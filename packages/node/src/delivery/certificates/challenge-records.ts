@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import type { ChallengeChoice } from "@aether/core/internal/delivery/certificate/challenge-choice";
 import { AnnounceAcmeRecord, ForgetAcmeRecord } from "@aether/core/internal/delivery/certificate/commands";
 import { acmeZones } from "@aether/core/internal/delivery/certificate/state";
-import type { AcmeZone } from "@aether/core/internal/delivery/certificate/zone-events";
+import type { AnyZone } from "@aether/core/internal/delivery/certificate/zone-events";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 
@@ -51,7 +51,7 @@ export class ChallengeRecords {
     }
   }
 
-  async #open(name: string, zone: AcmeZone, signal: AbortSignal) {
+  async #open(name: string, zone: AnyZone, signal: AbortSignal) {
     const [{ ChallengeZone }, secret] = await Promise.all([import("./dns-challenge.ts"), this.#ports.readZoneKey(zone.secret)]);
     return new ChallengeZone(name, zone, secret, signal);
   }

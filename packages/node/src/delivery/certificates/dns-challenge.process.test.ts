@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { acmeId, SetAcmeServer, SetAcmeZone, SyncCertificate } from "@aether/core/internal/delivery/certificate/commands";
 import { acmeZones, certificates } from "@aether/core/internal/delivery/certificate/state";
-import { zone as sampleZone } from "@aether/core/internal/delivery/certificate/testing/samples";
+import { hostedZone, zone as sampleZone } from "@aether/core/internal/delivery/certificate/testing/samples";
 import type { AcmeZone } from "@aether/core/internal/delivery/certificate/zone-events";
 import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
@@ -16,6 +16,7 @@ import { deriveCa, deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import { deriveSealingKey, unseal } from "../../workloads/secrets/seal.ts";
 import { digShort, hasDig, namedProgram, startBind } from "../dns/testing/servers.ts";
 import { certificateIssuer } from "./controller.ts";
+import { startFakeDnsApi } from "./testing/fake-dns-api.ts";
 import { hasPebble, startPebble } from "./testing/pebble.ts";
 
 const key = deriveSealingKey(deriveCaKey("s".repeat(32), "dns"));
@@ -36,14 +37,14 @@ async function start(hosts: readonly string[], records = "") {
   for (const host of hosts) bench.try(SyncCertificate.of(host, {}), leader);
 
   /** Returns the function that ends its term. What it submits after that is lost. */
-  function lead(): () => Promise<void> {
+  function lead(secret = bind.keyFile): () => Promise<void> {
     let isLeading = true;
     const ports = {
       keyring: async () => [key] as const,
       authority: () => deriveCa("s".repeat(32), "dns"),
       askAgents: async () => [],
     };
-    const issuer = certificateIssuer({ ...ports, readZoneKey: async () => bind.keyFile }).start({
+    const issuer = certificateIssuer({ ...ports, readZoneKey: async () => secret }).start({
       world: bench.world,
       isActive: () => isLeading,
       wake: () => undefined,
@@ -73,7 +74,16 @@ async function start(hosts: readonly string[], records = "") {
     return sealed === undefined ? failure?.message : new X509Certificate(unseal(key, secret, sealed) ?? "").subjectAltName;
   }
   const txt = (name: string) => digShort(bind.server, name, "TXT");
-  return { folder, lead, setZone, outcome, txt, noted: () => bench.world.get(acmeZones, "example.test")?.row.records };
+  return {
+    bench,
+    bind,
+    folder,
+    lead,
+    setZone,
+    outcome,
+    txt,
+    noted: () => bench.world.get(acmeZones, "example.test")?.row.records,
+  };
 }
 
 describe.skipIf(!hasPebble || !hasDig || namedProgram === undefined)("the DNS challenge", () => {
@@ -87,6 +97,33 @@ describe.skipIf(!hasPebble || !hasDig || namedProgram === undefined)("the DNS ch
     await expect.poll(noted, patience).toEqual([]);
     expect([await txt("_acme-challenge.example.test"), await txt("far.example.test.example.test")]).toEqual([['"theirs"'], []]);
   });
+
+  it.each(["cloudflare", "hetzner"] as const)(
+    "proves hosts at %s, through a lost answer, and names a wrong token or zone",
+    async (provider) => {
+      const hosts = ["*.example.test", "example.test", "wiki.example.test"];
+      const { bench, bind, lead, outcome, txt, noted } = await start([...hosts, "closed.test"]);
+      const api = await startFakeDnsApi(provider, bind);
+      await api.add("_acme-challenge.example.test", '"theirs"', 3_600);
+      const setZones = () => {
+        for (const name of ["example.test", "closed.test"])
+          bench.try(SetAcmeZone.of(name, { zone: { ...hostedZone, provider, propagationMs: 6_000 } }));
+      };
+      setZones();
+      const depose = lead("an-expired-token");
+      await expect.poll(() => outcome("example.test"), patience).toContain("check that the token");
+      await depose();
+
+      api.loseNextAnswer();
+      setZones();
+      lead(`${api.token}\n`);
+      await expect.poll(() => hosts.map(outcome), patience).toEqual(hosts.map((host) => `DNS:${host}`));
+      await expect.poll(() => outcome("closed.test"), patience).toContain("has no zone closed.test");
+      await expect.poll(noted, patience).toEqual([]);
+      expect(await txt("_acme-challenge.example.test")).toEqual(['"theirs"']);
+      expect(await txt("_acme-challenge.wiki.example.test")).toEqual([]);
+    },
+  );
 
   it("waits for a name server that lags, and a new leader removes the record that the last one left", async () => {
     const { folder, lead, setZone, outcome, txt, noted } = await start(["*.example.test", "*.closed.test"]);

@@ -1,33 +1,37 @@
 /** Adds and removes the TXT records of ACME's DNS challenge, and waits until the zone's name servers have one. */
 import { lookup, Resolver } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AcmeZone, ChallengeRecord } from "@aether/core/internal/delivery/certificate/zone-events";
+import type { AcmeZone, AnyZone, ChallengeRecord } from "@aether/core/internal/delivery/certificate/zone-events";
 import { addressText, parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { classes, nameBytes, recordBytes, types } from "../../agent/delivery/dns/wire.ts";
 import { ZoneClient } from "../dns/zone-client.ts";
+import { cloudflareZone } from "./zones/cloudflare.ts";
+import { withRetries, type ZoneEditor } from "./zones/editor.ts";
+import { hetznerZone } from "./zones/hetzner.ts";
 
 /** Short, so that the ACME server's resolver does not keep the record of an earlier attempt. */
 const ttlSeconds = 5;
 const pollMs = { first: 250, max: 5_000 };
 const queryLimits = { timeout: 2_000, tries: 2 };
+const hostedEditors = { cloudflare: cloudflareZone, hetzner: hetznerZone };
 
 export class ChallengeZone {
   readonly #name: string;
-  readonly #zone: AcmeZone;
-  readonly #client: ZoneClient;
+  readonly #zone: AnyZone;
+  readonly #editor: ZoneEditor;
   readonly #signal: AbortSignal;
 
-  constructor(name: string, zone: AcmeZone, secret: string, signal: AbortSignal) {
+  constructor(name: string, zone: AnyZone, secret: string, signal: AbortSignal) {
     this.#name = name;
     this.#zone = zone;
-    this.#client = new ZoneClient({ ...zone, zone: name }, secret, signal);
+    this.#editor =
+      "provider" in zone ? hostedEditors[zone.provider](name, secret, signal) : dynamicUpdates(name, zone, secret, signal);
     this.#signal = signal;
   }
 
-  /** A wildcard and its apex have their records at one name. So only this one value is added or removed (RFC 2136, 2.5.1 and 2.5.4). */
-  add = (record: ChallengeRecord): Promise<void> => this.#client.update([], [txtBytes(record, ttlSeconds, classes.IN)]);
-  remove = (record: ChallengeRecord): Promise<void> => this.#client.update([], [txtBytes(record, 0, classes.NONE)]);
+  add = (record: ChallengeRecord): Promise<void> => withRetries(() => this.#editor.add(record), this.#signal);
+  remove = (record: ChallengeRecord): Promise<void> => withRetries(() => this.#editor.remove(record), this.#signal);
 
   /**
    * The ACME server may ask any name server, and a failed validation counts against its rate limits. So a server that still answers without
@@ -41,7 +45,8 @@ export class ChallengeZone {
       const lagging = waiting.filter((_, at) => states[at] === "lacks");
       waiting = waiting.filter((_, at) => states[at] !== "has");
       const isOver = performance.now() >= endAt;
-      if (waiting.length === 0 || (isOver && lagging.length === 0)) return;
+      if (waiting.length === 0) return this.#awaitOtherLocations();
+      if (isOver && lagging.length === 0) return;
       if (isOver)
         throw new Error(
           `the name server ${lagging.map(addressText).join(" and ")} still lacks ${record.name}; ` +
@@ -51,26 +56,46 @@ export class ChallengeZone {
     }
   }
 
-  /** By address. The primary is left out of the zone's own list, since it has the record once it has taken the update. */
-  async #nameServers(): Promise<readonly HostPort[]> {
-    const { server, nameServers } = this.#zone;
-    if (nameServers.length > 0) return Promise.all(nameServers.map(resolveServer));
-    const primary = await resolveServer(server);
-    const resolver = resolverAt(primary);
-    // A server that only takes updates may refuse questions.
-    const names = await resolver.resolveNs(this.#name).catch(() => new Resolver(queryLimits).resolveNs(this.#name));
-    const hostOf = async (name: string): Promise<string | undefined> =>
-      (await resolver.resolve4(name).catch(() => []))[0] ?? (await lookup(name).catch(() => undefined))?.address;
-    const hosts = new Set(await Promise.all(names.map(hostOf)));
-    return [...hosts].flatMap((host) => (host === undefined || host === primary.host ? [] : { host, port: 53 }));
+  /** A provider's name server is many machines at one address, and the ACME server may meet a slower one than the leader. */
+  async #awaitOtherLocations(): Promise<void> {
+    if ("provider" in this.#zone)
+      await sleep(Math.min(this.#zone.propagationMs / 12, 60_000), undefined, { signal: this.#signal });
   }
+
+  async #nameServers(): Promise<readonly HostPort[]> {
+    const { nameServers } = this.#zone;
+    const servers = nameServers.length > 0 ? nameServers : await withRetries(this.#editor.nameServers, this.#signal);
+    return Promise.all(servers.map(resolveServer));
+  }
+}
+
+/** RFC 2136, 2.5.1 and 2.5.4. */
+function dynamicUpdates(name: string, zone: AcmeZone, secret: string, signal: AbortSignal): ZoneEditor {
+  const client = new ZoneClient({ ...zone, zone: name }, secret, signal);
+  return {
+    add: (record) => client.update([], [txtBytes(record, ttlSeconds, classes.IN)]),
+    remove: (record) => client.update([], [txtBytes(record, 0, classes.NONE)]),
+    nameServers: () => findSecondaries(name, zone.server),
+  };
+}
+
+/** The primary is left out of the zone's own list, since it has the record once it has taken the update. */
+async function findSecondaries(zoneName: string, server: string): Promise<readonly string[]> {
+  const primary = await resolveServer(server);
+  const resolver = resolverAt(primary);
+  // A server that only takes updates may refuse questions.
+  const names = await resolver.resolveNs(zoneName).catch(() => new Resolver(queryLimits).resolveNs(zoneName));
+  const hostOf = async (name: string): Promise<string | undefined> =>
+    (await resolver.resolve4(name).catch(() => []))[0] ?? (await lookup(name).catch(() => undefined))?.address;
+  const hosts = new Set(await Promise.all(names.map(hostOf)));
+  return [...hosts].flatMap((host) => (host === undefined || host === primary.host ? [] : addressText({ host, port: 53 })));
 }
 
 const txtBytes = ({ name, value }: ChallengeRecord, ttl: number, recordClass: number): Buffer =>
   recordBytes(nameBytes(name), types.TXT, ttl, Buffer.from([value.length, ...Buffer.from(value)]), recordClass);
 
 async function resolveServer(address: string): Promise<HostPort> {
-  const { host = "", port = 53 } = parseAddress(address) ?? {};
+  const { host = address, port = 53 } = parseAddress(address) ?? {};
   return { host: (await lookup(host)).address, port };
 }
 

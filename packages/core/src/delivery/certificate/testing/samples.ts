@@ -5,6 +5,15 @@ const host = "shop.example.com";
 const issuer = "https://acme.example.com/directory";
 const record = { host: "*.example.com", name: "_acme-challenge.example.com", value: "v".repeat(43) };
 
+export const hostedZone: zoneEvents.HostedZone = {
+  provider: "cloudflare",
+  secret: "${secrets:dns/token}",
+  delegated: [],
+  allHosts: true,
+  nameServers: [],
+  propagationMs: 120_000,
+};
+
 export const zone: zoneEvents.AcmeZone = {
   server: "ns1.example.com:53",
   keyName: "aether",
@@ -34,5 +43,6 @@ export const samples = [
   zoneEvents.AcmeZoneSet.of("example.com", { zone }),
   zoneEvents.AcmeRecordAnnounced.of("example.com", { record }),
   zoneEvents.AcmeRecordRemoved.of("example.com", { record }),
+  zoneEvents.HostedZoneSet.of("example.com", { zone: hostedZone }),
   zoneEvents.AcmeZoneRemoved.of("example.com", {}),
 ];

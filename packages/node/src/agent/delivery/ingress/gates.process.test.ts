@@ -98,7 +98,8 @@ for (const proxy of proxyKinds)
       expect(new Set(await Promise.all(Array.from({ length: 30 }, () => site.status("/", ann))))).toEqual(new Set([200]));
       expect(await site.who("/echo", login(`bob:${apache.password}`))).toMatch(/^\{(?!.*authorization)/);
       expect(await site.status("/", login("cy:plain"))).toBe(200);
-      for (const wrong of ["ann:", `ann:${bcrypt.hash}`, `eve:${bcrypt.password}`]) expect(await site.status("/", login(wrong))).toBe(401);
+      for (const wrong of ["ann:", `ann:${bcrypt.hash}`, `eve:${bcrypt.password}`])
+        expect(await site.status("/", login(wrong))).toBe(401);
       const guesses = await Promise.all(Array.from({ length: 200 }, (_, guess) => site.status("/", login(`ann:${guess}`))));
       expect(guesses.filter((status) => status !== 401 && status !== 503)).toEqual([]);
 

@@ -185,7 +185,9 @@ class BuiltinServer {
     );
     return server.on("upgrade", (request: IncomingMessage, client: Socket, head: Buffer) => {
       client.on("error", () => undefined);
-      this.#route(request, (found) => ("pool" in found ? forwardUpgrade(request, client, head, found) : answerRaw(client, found)));
+      this.#route(request, (found) =>
+        "pool" in found ? forwardUpgrade(request, client, head, found) : answerRaw(client, found),
+      );
     });
   }
 

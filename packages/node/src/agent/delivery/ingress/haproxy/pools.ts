@@ -45,7 +45,7 @@ export class Pools {
       ipv6Ports: stored?.ipv6Ports,
       rules: stored?.rules,
       http2: stored?.http2,
-hashes: stored?.hashes,
+      hashes: stored?.hashes,
       uid: stored?.uid,
     };
   }
@@ -76,7 +76,7 @@ hashes: stored?.hashes,
       size: frame.pools,
       rules: frame.rules,
       http2: frame.http2,
-hashes: frame.hashes,
+      hashes: frame.hashes,
       uid: frame.uid,
     };
     this.#folder.write("pools.json", JSON.stringify(stored));

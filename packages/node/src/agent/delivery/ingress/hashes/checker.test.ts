@@ -9,7 +9,7 @@ const read = (text: string) => parseCredentials(text) as Credentials;
 const check = (credentials: Credentials, pair: string, address = "192.0.2.1") =>
   checker.check(credentials, Buffer.from(pair).toString("base64"), address);
 
-it.each([
+it.each<readonly [string, string]>([
   ...Object.values(hashed).map(({ hash, password }) => [`ann:${hash}`, password] as const),
   [`ann:${apache.hash.split("$").join("$$")}`, apache.password],
   [`ann:${apache.hash}:a comment`, apache.password],
@@ -18,13 +18,24 @@ it.each([
 ])("the line %s admits only its user with the password", async (line, password) => {
   const credentials = read(line);
   const pairs = [`ann:${password}`, `ann:${password}x`, "ann:", `bob:${password}`, line];
-  expect(await Promise.all(pairs.map(async (pair) => check(credentials, pair)))).toEqual(["right", "wrong", "wrong", "wrong", "wrong"]);
+  expect(await Promise.all(pairs.map(async (pair) => check(credentials, pair)))).toEqual([
+    "right",
+    "wrong",
+    "wrong",
+    "wrong",
+    "wrong",
+  ]);
   expect(credentials.digests).toEqual([]);
 });
 
-it.each(["$2y$05$short", "$6$salt$hash", "$argon2id$v=19$x", bcrypt.hash.replace("05", "15"), `${apache.hash},bob:${apache.hash}`])(
-  "%s is neither a hash that can be checked nor a password",
-  (hash) => expect(parseCredentials(`ann:${hash}`)).toEqual({ fault: expect.stringContaining("line 1 has a hash") as string }),
+it.each([
+  "$2y$05$short",
+  "$6$salt$hash",
+  "$argon2id$v=19$x",
+  bcrypt.hash.replace("05", "15"),
+  `${apache.hash},bob:${apache.hash}`,
+])("%s is neither a hash that can be checked nor a password", (hash) =>
+  expect(parseCredentials(`ann:${hash}`)).toEqual({ fault: expect.stringContaining("line 1 has a hash") as string }),
 );
 
 it("a flood of guesses holds up neither known visitors nor another site", async () => {

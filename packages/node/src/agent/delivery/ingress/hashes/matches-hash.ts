@@ -11,7 +11,9 @@ const md5 = (...parts: readonly Buffer[]): Buffer => hash("md5", Buffer.concat(p
 /** `stored` has passed `parseCredentials`. This can take seconds. */
 export function matchesHash(password: string, stored: string): boolean {
   if (stored.startsWith("$2")) return compareSync(password, stored);
-  const computed = stored.startsWith("{SHA}") ? `{SHA}${hash("sha1", password, "base64")}` : md5Crypt(Buffer.from(password), stored);
+  const computed = stored.startsWith("{SHA}")
+    ? `{SHA}${hash("sha1", password, "base64")}`
+    : md5Crypt(Buffer.from(password), stored);
   return timingSafeEqual(Buffer.from(computed), Buffer.from(stored));
 }
 
