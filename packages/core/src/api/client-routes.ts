@@ -527,6 +527,11 @@ export const clientRoutes = {
   hostRecord: {
     get: "GET /v1/host-record",
   },
+  trustRules: {
+    list: "GET /v1/trust-rules",
+    set: "PUT /v1/trust-rules/{name}",
+    remove: "DELETE /v1/trust-rules/{name}",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -735,6 +740,7 @@ export interface DeclaredGroups {
   roleRemovals: typeof import("../bundles/role-removal/routes.ts").roleRemovalRoutes;
   vmRoutes: typeof import("../delivery/vm-route/routes.ts").vmRouteRoutes;
   hostRecord: typeof import("../cluster/host-record/routes.ts").hostRecordRoutes;
+  trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;

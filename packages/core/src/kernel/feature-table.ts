@@ -220,6 +220,7 @@ export const featureTable = {
   diskContents: { level: 8, agents: true, title: "measurements of what fills a disk" },
   preflights: { level: 8, agents: true, title: "CORS preflights on routes with a password" },
   passwordHashes: { level: 8, agents: true, title: "hashed passwords of routes" },
+  trustRules: { level: 8, title: "trust rules for pipelines" },
   hostedZones: { level: 8, title: "DNS challenges at Cloudflare and Hetzner" },
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },

@@ -4,8 +4,10 @@ import { tableAndJson, texts, timeout, yes } from "../../base/terminal/flags.ts"
 export const loginCommands: readonly CommandSpec[] = [
   {
     path: ["login"],
-    summary: "Log in at your organisation's provider, for at most 12 hours",
-    about: "The first time, use the line that an operator gave you (`aether operator oidc show` prints it).",
+    summary: "Log in at your organisation's provider, or as a CI job",
+    about:
+      "The first time, use the line that an operator gave you (`aether operator oidc show` prints it). " +
+      "A login lasts at most 12 hours. For jobs, see docs/guides/identity/pipelines.md.",
     examples: [
       { line: "aether login 10.0.0.1:7401 --pin 0f1e2d3c4b5a69788796a5b4c3d2e1f0", about: "the first time" },
       { line: "aether login", about: "again" },
@@ -14,6 +16,8 @@ export const loginCommands: readonly CommandSpec[] = [
     args: [{ name: "address", about: "HOST:PORT of members (default: those of the context)", optional: true, many: true }],
     flags: [
       { name: "pin", kind: "text", placeholder: "PIN", many: true, about: "identifies the cluster's CA; needed the first time" },
+      { name: "ci", kind: "switch", about: "with the token of this job of GitHub Actions, GitLab or Forgejo" },
+      { name: "rule", kind: "text", placeholder: "NAME", about: "with --ci: the trust rule that admits the job" },
       { name: "device", kind: "switch", about: "show a code for a browser elsewhere (default without a display)" },
       { name: "browser", kind: "switch", about: "use a browser on this computer" },
       { name: "port", kind: "integer", placeholder: "N", about: "where the browser returns to (default: any free port)" },
@@ -27,7 +31,7 @@ export const loginCommands: readonly CommandSpec[] = [
       { name: "tenant", kind: "text", placeholder: "TENANT", about: "if your groups have roles in several" },
       { name: "app", kind: "text", placeholder: "NAME", about: "if your groups have access to different applications" },
       { name: "name", kind: "text", placeholder: "NAME", about: "of a new context (default CLUSTER, or login@CLUSTER if taken)" },
-      timeout("how long to wait for you (default 10m)"),
+      timeout("how long to wait for you (default 10m), or with --ci to try (1m)"),
     ],
     outputs: tableAndJson,
     load: () => import("./login.ts"),

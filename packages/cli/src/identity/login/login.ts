@@ -24,6 +24,7 @@ import { logInByDevice } from "./device-flow.ts";
 import { endLogin } from "./logout.ts";
 import { askMembers } from "./members.ts";
 import { pinsOf } from "./pins.ts";
+import { logInAsJob } from "./pipeline-flow.ts";
 import { checkName, chosenContext, contextName, isLoginContext } from "./place.ts";
 
 /** Kept beside the key, for `aether login` without arguments. */
@@ -33,6 +34,7 @@ interface Choices extends RequestedGrant {
 
 export const run: Run = async (call, shell) => {
   const given = parseChoices(call);
+  const rule = parseTrustRule(call);
   const { endpoints, pins, again } = await resolveTarget(call, shell);
   const wanted = call.text("name") ?? again?.name;
   if (wanted !== undefined) await checkName(shell.home, wanted);
@@ -46,10 +48,13 @@ export const run: Run = async (call, shell) => {
     ask,
     request: { publicKey, role, tenant, application },
     shell,
-    withinMs: call.duration("timeout") ?? 600_000,
+    withinMs: call.duration("timeout") ?? (rule === undefined ? 600_000 : 60_000),
   };
   const byBrowser = !call.switched("device") && (call.switched("browser") || given.port !== undefined || hasBrowser(shell.env));
-  const flow = (): Promise<Issued> => (byBrowser ? logInByBrowser(attempt, port ?? 0) : logInByDevice(attempt));
+  const flow = (): Promise<Issued> => {
+    if (rule !== undefined) return logInAsJob(attempt, rule);
+    return byBrowser ? logInByBrowser(attempt, port ?? 0) : logInByDevice(attempt);
+  };
   const issued = await untilInterrupted(shell, flow, "nothing was changed");
   const person = parsePerson(issued.certificate);
   if (person === null || !clusterName.pattern.test(issued.cluster))
@@ -82,6 +87,17 @@ function parseChoices(call: Invocation): Choices {
   return { role, port, tenant: call.text("tenant"), application: call.text("app") };
 }
 
+/** Undefined for the login of a person. */
+function parseTrustRule(call: Invocation): string | undefined {
+  const rule = call.text("rule");
+  const hint = "use the line that an operator gets from: aether operator trust list";
+  if (call.switched("ci") !== (rule !== undefined)) throw usage("--ci and --rule need each other", hint);
+  const hasChoices = Object.values(parseChoices(call)).some((choice) => choice !== undefined);
+  if (rule !== undefined && (hasChoices || call.switched("device") || call.switched("browser")))
+    throw usage("--ci excludes --device, --browser, --port, --role, --app and --tenant", hint);
+  return rule;
+}
+
 const choicesFile = ({ key }: Context): string => join(dirname(key), "login.json");
 
 const keptChoices = (context: Context): Promise<Choices> =>
@@ -96,7 +112,9 @@ async function resolveTarget(
 ): Promise<{ endpoints: readonly string[]; pins: readonly string[]; again?: Context }> {
   const addresses = call.texts("address");
   const pins = call.texts("pin").map((pin) => pin.trim().toLowerCase());
-  const line = "use the whole line that aether operator oidc show prints";
+  const line = call.switched("ci")
+    ? "use the whole line that aether operator trust list prints"
+    : "use the whole line that aether operator oidc show prints";
   const wrong = addresses.find((address) => parseAddress(address) === null);
   if (wrong !== undefined) throw usage(`${JSON.stringify(wrong)} is not the HOST:PORT of a member`, line);
   if (pins.some((pin) => !/^[0-9a-f]{32}$/.test(pin))) throw usage("--pin is not 32 hex digits", line);

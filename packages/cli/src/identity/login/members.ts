@@ -35,7 +35,7 @@ export function askMembers(endpoints: readonly string[], pins: readonly string[]
       }
     }
     const hint =
-      "logins use a member's port plus 1000, which opens with `aether operator oidc set`: check the address and the firewall";
+      "logins use a member's port plus 1000, which opens with a provider or a trust rule: check the address and the firewall";
     throw failure ?? new Failure(exit.notReady, `no member answers: ${silent.join("; ")}`, hint);
   };
 }

@@ -133,7 +133,7 @@ function parseGrant(text: string): Grant {
 }
 
 /** Only the certificates: the file may hold a private key too, which must not get into the log. */
-async function readAuthorities(path: string): Promise<string> {
+export async function readAuthorities(path: string): Promise<string> {
   const text = await readLines(path, { what: "the provider's CA" });
   try {
     const certificates = certificatesOf(text);
@@ -166,7 +166,7 @@ const findingsText = (findings: readonly Finding[]): string =>
     .join("\n");
 
 /** The `aether login` command for this cluster. Its pins identify the cluster's CAs. An IPv6 address is quoted for the shell. */
-async function loginLine({ context }: Connection): Promise<string> {
+export async function loginLine({ context }: Connection): Promise<string> {
   const addresses = context.endpoints.map((address) => (address.startsWith("[") ? `'${address}'` : address));
   const pins = pinsOf((await readCredentials(context)).ca).map((pin) => `--pin ${pin}`);
   return ["aether login", ...addresses, ...pins].join(" ");

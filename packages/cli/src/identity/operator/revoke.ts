@@ -35,7 +35,8 @@ export const run: Run = async (call, shell) => {
       shell.err("warning: they may have more tokens; run this again\n");
     const added = await stillAddedBy(name, connection, shell.home);
     if (added.length > 0) shell.err(`note: ${name} has added ${added.join(", ")}, who keep their access until you revoke them\n`);
-    if (login !== undefined) shell.err("note: they can log in again while the provider has them in a group with a role\n");
+    if (login !== undefined)
+      shell.err("note: they can log in again while the provider has them in a group with a role, or a trust rule admits them\n");
     if (pending.length > 0) shell.err("note: a member that is down or cut off learns of it when it catches up\n");
     return exit.done;
   } finally {

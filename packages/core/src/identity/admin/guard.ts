@@ -21,6 +21,7 @@ import { MachineRequestMade } from "../../metal/machine/events.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { LogSinkRemoved, LogSinkSet } from "../../monitoring/log-sink/events.ts";
 import { OidcProviderSet } from "../login/events.ts";
+import { TrustRuleSet } from "../pipeline/events.ts";
 import { SiteProfileAdopted } from "../../sites/profile/events.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "../operator/events.ts";
 import { RotationAborted, RotationOverlapEnded, RotationStarted } from "../rotation/events.ts";
@@ -55,6 +56,7 @@ const acts = new Map([
   ),
   // Whoever chooses the provider can log in as any number of people, and so approve as the second one.
   on(OidcProviderSet, () => "choose the provider of logins"),
+  on(TrustRuleSet, () => "set a trust rule"),
   // A cluster file names the bundle, image and ssh keys of new members, and folders and git hooks on running ones.
   on(ClusterConfigured, () => "apply a cluster file"),
   // A restore checks no signature.

@@ -13,7 +13,7 @@ import { EndLogins, ForgetLogins, RecordLogin, RemoveOidcProvider, SetOidcProvid
 import { LoggedIn, LoginsEnded, LoginsForgotten, OidcProviderRemoved, OidcProviderSet } from "./events.ts";
 import { isSameGrant } from "./group-roles.ts";
 import { providerOf, type Grant, type OidcProvider } from "./provider.ts";
-import { loginKeptMs, logins } from "./state.ts";
+import { anyTrustRule, loginKeptMs, logins } from "./state.ts";
 import { rightsRefusal, rightsTag } from "../scope/rights.ts";
 
 /** Limited so that the events which end the logins of all accounts fit into one entry. */
@@ -59,6 +59,7 @@ const allows = (provider: OidcProvider, from: Pick<OidcProvider, "issuer" | "cli
 
 function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
   const events = [...world.all(logins)]
+    .filter(({ row }) => row.pipeline === undefined)
     .toSorted((a, b) => (a.id < b.id ? -1 : 1))
     .flatMap(({ id, row }) => {
       const issues = row.sessions.filter((session) => at < session.until && !stays(session)).map(({ issue }) => issue);
@@ -81,7 +82,7 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
  * No certificate that has outlasted its row has a higher `issue`. That happens only after the log's time has run ahead, and the cluster's
  * row has been written since. Each login takes an entry, so an `issue` is never higher than the index of its entry.
  */
-function forgottenIssuesMax(world: World): number {
+export function forgottenIssuesMax(world: World): number {
   const cluster = theCluster(world);
   if (cluster?.row.timesAhead === undefined || !supports(world, "timeRepair")) return 0;
   return cluster.index;
@@ -96,7 +97,7 @@ export const loginRules = [
       return reject("conflict", "the provider's settings changed during the login", "run aether login again");
     if (row !== undefined && row.subject !== subject)
       return reject("conflict", `another account has the login id ${id}`, "ask an operator for an access file");
-    if (row === undefined && world.count(logins) >= accountsMax)
+    if (row === undefined && world.count(logins) - world.countBy(logins, "trustRule", anyTrustRule) >= accountsMax)
       return reject("too_many", `${accountsMax} accounts have logged in within a day`, "ask an operator for an access file");
     // Certificates state whole seconds.
     const until = Math.floor((at + provider.lifetimeMs) / 1_000) * 1_000;

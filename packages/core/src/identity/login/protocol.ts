@@ -8,6 +8,16 @@ export const redirectUri = (port: number): string => `http://127.0.0.1:${port}/c
 export const lifetimeMsMin = 5_000;
 export const lifetimeMsMax = 12 * 3_600_000;
 
+export const pipelineLifetimeMsMax = 3_600_000;
+
+/** The audience of a CI job's token. */
+export const audienceOf = (clusterId: string): string => `aether:${clusterId}`;
+/**
+ * The audience for a job that can choose it. The token is then useless without the job's key, and differs from those of parallel jobs,
+ * which Forgejo would make equal. `keyDigest` is the SHA-256 of the request's `publicKey`.
+ */
+export const audienceForKey = (audience: string, keyDigest: string): string => `${audience}:${keyDigest}`;
+
 /** Proves the login to the provider: an authorization code with its PKCE verifier, or a device code. */
 export type Proof = { readonly code: string; readonly verifier: string; readonly port: number } | { readonly deviceCode: string };
 
@@ -38,6 +48,8 @@ export interface LoginSteps {
       readonly intervalMs: number;
     };
   };
+  readonly audience: { readonly request: Record<string, never>; readonly answer: { readonly audience: string } };
+  readonly pipeline: { readonly request: Readonly<Record<"rule" | "token" | "publicKey", string>>; readonly answer: Issued };
   readonly certificate: {
     readonly request: RequestedGrant & { readonly publicKey: string; readonly proof: Proof };
     readonly answer: Issued | { readonly pending: true; readonly slowDown: boolean };

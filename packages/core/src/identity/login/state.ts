@@ -1,7 +1,8 @@
 /** The logins of one account at the provider. The id is the start of a hash of issuer and subject. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
-import type { Table } from "../../kernel/world.ts";
-import { sessionsMax, type LoginEvent } from "./events.ts";
+import { loginIdOf } from "../../kernel/person.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { sessionsMax, type LoginEvent, type PipelineJob } from "./events.ts";
 import type { Grant } from "./provider.ts";
 import { pickRights } from "../scope/patterns.ts";
 
@@ -23,6 +24,8 @@ export interface LoginRow {
   readonly until: number;
   /** Oldest first. An ended one is removed at once, an expired one with the next login. */
   readonly sessions: readonly Session[];
+  /** The row is that of one CI job, and of no person. */
+  readonly pipeline?: PipelineJob & { readonly rule: string };
 }
 
 /**
@@ -31,7 +34,17 @@ export interface LoginRow {
  */
 export const loginKeptMs = 86_400_000;
 
-export const logins: Table<LoginRow> = { name: "login", due: (row) => row.until + loginKeptMs };
+/** The key under which the index lists the jobs of all rules. */
+export const anyTrustRule = "*";
+
+export const logins: Table<LoginRow, "trustRule"> = {
+  name: "login",
+  due: (row) => row.until + loginKeptMs,
+  indexes: { trustRule: ({ pipeline }) => (pipeline === undefined ? [] : [pipeline.rule, anyTrustRule]) },
+};
+
+export const isPipeline = (world: World, name: string): boolean =>
+  world.get(logins, loginIdOf(name) ?? "")?.row.pipeline !== undefined;
 
 export function evolveLogin(row: LoginRow | undefined, event: LoginEvent, { at }: EventContext): LoginRow | undefined {
   switch (event.type) {
@@ -49,7 +62,8 @@ export function evolveLogin(row: LoginRow | undefined, event: LoginEvent, { at }
         from,
       };
       const sessions = [...(row?.sessions ?? []).filter((one) => at < one.until), session].slice(-sessionsMax);
-      return { subject, account, issue, until: Math.max(until, row?.until ?? 0), sessions };
+      const job = event.pipeline && { pipeline: { ...event.pipeline, rule: group } };
+      return { subject, account, issue, until: Math.max(until, row?.until ?? 0), sessions, ...job };
     }
     case "LoginsEnded":
       if (row === undefined) throw new Error(`login ${event.id} does not exist`);

@@ -4,6 +4,7 @@
  */
 import { allOperators, operatorOf } from "../../cluster/cluster/access.ts";
 import { providerOf } from "../../identity/login/provider.ts";
+import { isPipeline } from "../../identity/login/state.ts";
 import type { OperatorRow } from "../../identity/operator/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { loginIdOf } from "../../kernel/person.ts";
@@ -15,7 +16,7 @@ import type { OperationRow } from "./state.ts";
 /** A revoked admin counts too: the people whom a founder has added stay different people after the founder has left. */
 const isAdminRow = (row: OperatorRow | undefined): boolean => row === undefined || (row.admin ?? row.issue === 0);
 
-const isProgram = (world: World, name: string): boolean => operatorOf(world, name)?.program === true;
+const isProgram = (world: World, name: string): boolean => operatorOf(world, name)?.program === true || isPipeline(world, name);
 
 /**
  * Who stands behind a name. `operator add` gives the new key to whoever runs it, so a name counts as the person who added it, unless that

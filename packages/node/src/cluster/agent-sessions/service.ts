@@ -6,6 +6,7 @@ import { cloudInstances, isProgramAwaited } from "@aether/core/internal/cluster/
 import { generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { oidcProviders, providerId, providerOf } from "@aether/core/internal/identity/login/provider";
+import { trustRules } from "@aether/core/internal/identity/pipeline/state";
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import { sites } from "@aether/core/internal/sites/fleet/state";
 import type { EventStore } from "@aether/store/internal/types";
@@ -101,7 +102,7 @@ export class AgentService {
       const { world } = parts.store;
       if (
         (world.get(generations, generationId) ?? providerOf(world)) === undefined &&
-        world.countBy(gitSources, "webhook", "") + world.count(sites) === 0 &&
+        world.countBy(gitSources, "webhook", "") + world.count(sites) + world.count(trustRules) === 0 &&
         !isProgramAwaited(world)
       )
         return;
@@ -112,6 +113,7 @@ export class AgentService {
     this.#close = parts.store.onApplied((changed) => {
       if (
         openers.some((thing) => changed?.has(thing) !== false) ||
+        parts.store.world.count(trustRules) > 0 ||
         parts.store.world.count(gitSources) + parts.store.world.count(sites) + parts.store.world.count(cloudInstances) > 0
       )
         listenIfNeeded();

@@ -6,7 +6,7 @@ import { isObject, LoginRefused, quote, type JsonObject } from "./provider-clien
 
 /** Public-key signatures only: never `none`, and no HMAC. */
 export const algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"];
-const clockSkewSeconds = 60;
+export const clockSkewSeconds = 60;
 /** The member fetches the token itself, so it is new. */
 const ageSecondsMax = 600;
 

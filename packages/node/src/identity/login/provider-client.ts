@@ -39,12 +39,17 @@ type Trust = Pick<OidcProvider, "ca">;
 const replyMs = 5_000;
 const replyBytesMax = 1024 * 1024;
 
-export async function discover(provider: Trust & Pick<OidcProvider, "issuer">): Promise<Discovery> {
+export async function readMetadata(provider: Trust & Pick<OidcProvider, "issuer">): Promise<JsonObject> {
   const document = await read(provider, `${provider.issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
   if (document["issuer"] !== provider.issuer) {
     const message = `the provider calls itself ${quote(document["issuer"])}, not ${quote(provider.issuer)}`;
     throw new LoginRefused("not_ready", message, "the issuer must be the same letter for letter, a final / included");
   }
+  return document;
+}
+
+export async function discover(provider: Trust & Pick<OidcProvider, "issuer">): Promise<Discovery> {
+  const document = await readMetadata(provider);
   const endpoint = (name: string): string => {
     const url = document[name];
     if (typeof url === "string" && isSecureUrl(url)) return url;

@@ -1,28 +1,38 @@
 /**
  * Serves `aether login` on the port for agents. No certificate leaves before its entry is committed. A login has two steps: `browser` or
  * `device` sends the person to the OpenID Connect provider, and `certificate` redeems the proof that comes back for a certificate. The
- * dashboard's page takes the same two steps, and gets no certificate.
+ * dashboard's page takes the same two steps, and gets no certificate. A CI job asks for the `audience`, and brings its token to `pipeline`.
  */
 import { createPublicKey, hash, randomBytes, type KeyObject } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import type { LoginProof, LoginStart } from "@aether/core/internal/identity/dashboard-login/protocol";
-import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { formatIssues } from "@aether/core/internal/kernel/define";
 import { between, text } from "@aether/core/internal/kernel/fields";
 import { RecordLogin } from "@aether/core/internal/identity/login/commands";
 import { noProvider } from "@aether/core/internal/identity/login/decide";
 import { chooseGrant } from "@aether/core/internal/identity/login/group-roles";
-import { loginPath, type LoginSteps, type RequestedGrant } from "@aether/core/internal/identity/login/protocol";
+import {
+  audienceOf,
+  loginPath,
+  type Issued,
+  type LoginSteps,
+  type RequestedGrant,
+} from "@aether/core/internal/identity/login/protocol";
 import { providerOf } from "@aether/core/internal/identity/login/provider";
 import type { Session } from "@aether/core/internal/identity/login/state";
 import { PersonRole } from "@aether/core/internal/identity/operator/events";
+import { RecordPipelineLogin } from "@aether/core/internal/identity/pipeline/commands";
+import { noTrustRule } from "@aether/core/internal/identity/pipeline/decide";
+import { RuleName, trustRules } from "@aether/core/internal/identity/pipeline/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { plainAddress } from "../../base/http/plain-address.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
+import { JobTokens } from "./job-tokens.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow, type Authenticated } from "./flows.ts";
 import { StrangerLimits } from "./limits.ts";
 import {
@@ -62,6 +72,8 @@ const CertificateRequest = Schema.Struct({
   application: Schema.optional(text(64)),
 });
 
+const PipelineRequest = Schema.Struct({ publicKey, rule: RuleName, token: text(bodyBytesMax) });
+
 const PageProof = Schema.Struct({
   code: text(8192),
   verifier: text(128),
@@ -81,6 +93,7 @@ export class LoginService {
   readonly #parts: LoginParts;
   /** Rate limits for callers who are not authenticated. */
   readonly #limits = new StrangerLimits();
+  readonly #jobTokens = new JobTokens();
   #cachedDiscovery: { readonly key: string; readonly at: number; readonly discovery: Discovery } | null = null;
 
   constructor(parts: LoginParts) {
@@ -160,23 +173,42 @@ export class LoginService {
         return beginDeviceFlow(...(await this.#provider()));
       case `POST ${loginPath}/certificate`:
         return this.#certify(parse(CertificateRequest, body), address);
+      case `POST ${loginPath}/audience`:
+        return { audience: audienceOf(this.#parts.cluster.id) };
+      case `POST ${loginPath}/pipeline`:
+        return this.#certifyJob(parse(PipelineRequest, body), address);
       default:
         throw new LoginRefused("not_found", "there is no such step of a login", "use aether login");
     }
   }
 
   async #certify(request: typeof CertificateRequest.Type, from: string): Promise<LoginSteps["certificate"]["answer"]> {
-    const { cluster, tls } = this.#parts;
     const key = parsePublicKey(request.publicKey);
     // The proof can be redeemed only once. So the quorum and the CA are checked first: a member that cannot finish must leave it to another.
     const [provider, discovery] = await this.#provider();
-    const ca = await tls.authority();
+    const ca = await this.#parts.tls.authority();
     const person = await authenticate(provider, discovery, key, request.proof);
     if ("pending" in person) return person;
-    const terms = await this.#record(provider, person, request, from);
+    return this.#issue(ca, key, person.account, await this.#record(provider, person, request, from));
+  }
+
+  async #certifyJob(request: typeof PipelineRequest.Type, from: string): Promise<Issued> {
+    const { cluster, store, tls } = this.#parts;
+    const key = parsePublicKey(request.publicKey);
+    const index = await readPoint(this.#parts, "linearizable");
+    if (typeof index !== "number") throw refusedFor(index);
+    const rule = store.world.get(trustRules, request.rule)?.row;
+    if (rule === undefined) throw refusedFor(noTrustRule(request.rule));
+    const { tokenDigest, job } = await this.#jobTokens.verify(rule, audienceOf(cluster.id), request);
+    const terms = await this.#commit(RecordPipelineLogin.unparsed(request.rule, { rule, tokenDigest, job, from }));
+    return this.#issue(await tls.authority(), key, job.repository, terms);
+  }
+
+  async #issue(ca: ClusterCa, key: KeyObject, account: string, terms: LoginTerms): Promise<Issued> {
+    const { cluster } = this.#parts;
     const pem = key.export({ type: "spki", format: "pem" }).toString();
     const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
-    return { cluster: cluster.name, account: person.account, certificate, ca: ca.trusted ?? ca.certificate };
+    return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
   }
 
   async #record(
@@ -187,13 +219,14 @@ export class LoginService {
   ): Promise<LoginTerms> {
     const { subject, account, groups } = person;
     const grant = chooseGrant(grants, account, groups, wanted);
-    if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
+    if ("rejected" in grant) throw refusedFor(grant);
     const id = hash("sha256", `${issuer}\n${subject}`).slice(0, 10);
-    const written = await submitAsMember(
-      this.#parts,
-      RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }),
-    );
-    if ("rejected" in written) throw new LoginRefused(written.reason, written.message, written.hint);
+    return this.#commit(RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }));
+  }
+
+  async #commit(login: Command): Promise<LoginTerms> {
+    const written = await submitAsMember(this.#parts, login);
+    if ("rejected" in written) throw refusedFor(written);
     // A member refuses a login that it has not applied, and the person's next command may come here.
     await readPoint(this.#parts, "linearizable");
     return written.answer as LoginTerms;
@@ -202,11 +235,10 @@ export class LoginService {
   /** The provider's settings as of a read barrier, and its metadata, which is cached for `discoveryKeptMs`. */
   async #provider(isForPage = false): Promise<[Client, Discovery]> {
     const index = await readPoint(this.#parts, "linearizable");
-    if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
+    if (typeof index !== "number") throw refusedFor(index);
     const settings = providerOf(this.#parts.store.world);
-    if (isForPage && settings?.dashboard !== true)
-      throw new LoginRefused(notOnDashboard.reason, notOnDashboard.message, notOnDashboard.hint);
-    if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
+    if (isForPage && settings?.dashboard !== true) throw refusedFor(notOnDashboard);
+    if (settings === undefined) throw refusedFor(noProvider);
     // The caller is not authenticated yet, so the error reveals nothing of the member's files.
     const provider = await loadClient(settings, this.#parts.lookUpSecret).catch(() => {
       throw new LoginRefused("not_ready", `${this.#parts.node} does not have the client's secret`);
@@ -220,6 +252,8 @@ export class LoginService {
     return [provider, discovery];
   }
 }
+
+const refusedFor = ({ reason, message, hint }: Rejection): LoginRefused => new LoginRefused(reason, message, hint);
 
 async function readBody(request: IncomingMessage): Promise<unknown> {
   // Negated, so that a missing header (NaN) is refused too.

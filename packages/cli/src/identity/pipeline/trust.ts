@@ -1,0 +1,108 @@
+/** `aether operator trust set|list|remove`. */
+import { roleText } from "@aether/core/internal/identity/login/group-roles";
+import { audienceOf, lifetimeMsMin, pipelineLifetimeMsMax } from "@aether/core/internal/identity/login/protocol";
+import type { TrustRule } from "@aether/core/internal/identity/pipeline/state";
+import { isPersonRole } from "@aether/core/internal/kernel/person";
+import { counted } from "../../base/terminal/counted.ts";
+import { clientOf, once } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
+import { loginLine, readAuthorities } from "../login/oidc.ts";
+import { warnOfReach } from "../operator/reach.ts";
+import { readRights } from "../operator/rights-flags.ts";
+
+const defaultLifetimeMs = 15 * 60_000;
+const branchClaims = new Set(["ref", "ref_path", "ref_protected", "environment", "sub", "workflow_ref"]);
+
+export const set: Run = async (call, shell) => {
+  const name = call.arg("name");
+  const rule = await parseRule(call);
+  return withTrustRules(call, shell, async (connection) => {
+    const { index, answer } = await clientOf(connection.api).trustRules.set(name, once({ body: rule }));
+    const warnings = await warnOfReach(connection.api, shell, `each job of the rule ${name}`, rule);
+    const { text, ...login } = await describeLogin(connection, name);
+    const ended = answer.ended === 0 ? "" : `; ended ${counted(answer.ended, "login")}`;
+    printResult(call, shell, { name, index, ...answer, ...login, warnings }, `trust rule ${name} is set${ended}\n${text}`);
+    if (!rule.claims.some((claim) => branchClaims.has(claim.name)))
+      shell.err("note: the rule names no branch, so everybody who can push to the repository has this access\n");
+    return exit.done;
+  });
+};
+
+export const list: Run = (call, shell) =>
+  withTrustRules(call, shell, async (connection) => {
+    const { index, rules } = await clientOf(connection.api).trustRules.list();
+    const { text, ...login } = await describeLogin(connection, "NAME");
+    const none = "there is no trust rule; see: aether operator trust set --help";
+    printResult(
+      call,
+      shell,
+      { index, rules, ...login },
+      rules.length === 0 ? none : [...rules.map(formatRule), text].join("\n\n"),
+    );
+    return exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withTrustRules(call, shell, async ({ api }) => {
+    const name = call.arg("name");
+    const { index, answer } = await clientOf(api).trustRules.remove(name, once());
+    printResult(
+      call,
+      shell,
+      { name, index, ...answer },
+      `removed the trust rule ${name}; ended ${counted(answer.ended, "login")}`,
+    );
+    return exit.done;
+  });
+
+async function parseRule(call: Invocation): Promise<TrustRule> {
+  const rights = readRights(call);
+  const role = call.text("role") ?? (rights.proposes === true ? "viewer" : "operator");
+  if (!isPersonRole(role)) throw usage(`--role ${JSON.stringify(role)} is no role`, "use operator or viewer");
+  const lifetimeMs = call.duration("lifetime") ?? defaultLifetimeMs;
+  if (lifetimeMs < lifetimeMsMin || lifetimeMs > pipelineLifetimeMsMax)
+    throw usage("--lifetime is not from 5s to 1h", "a longer job logs in again");
+  const ca = call.text("ca");
+  return {
+    issuer: call.text("issuer") ?? "",
+    ...(ca !== undefined && { ca: await readAuthorities(homePath(ca)) }),
+    claims: call.texts("claim").map(parseClaim),
+    role,
+    ...rights,
+    lifetimeMs,
+  };
+}
+
+function parseClaim(text: string): TrustRule["claims"][number] {
+  const [, name, value] = /^([^=]+)=(.+)$/.exec(text) ?? [];
+  if (name !== undefined && value !== undefined) return { name, value };
+  throw usage(`--claim ${JSON.stringify(text)} is not NAME=VALUE`, "for example --claim ref=refs/heads/main");
+}
+
+const formatRule = (rule: TrustRule & { readonly name: string }): string =>
+  [
+    rule.name,
+    `  issuer   ${printable(rule.issuer)}`,
+    ...rule.claims.map(({ name, value }) => `  claim    ${printable(name)}=${printable(value)}`),
+    `  access   ${roleText(rule)}, for ${humanDuration(rule.lifetimeMs)}`,
+  ].join("\n");
+
+async function describeLogin(connection: Connection, rule: string) {
+  const command = `${await loginLine(connection)} --ci --rule ${rule}`;
+  const audience = audienceOf(connection.context.cluster.id);
+  const text =
+    `jobs log in with this line, which holds no secret:\n\n  ${command}\n\n` +
+    `at GitLab, the job needs the ID token AETHER_ID_TOKEN with the audience ${audience}`;
+  return { command, audience, text };
+}
+
+const withTrustRules = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
+  withFeature("trust rules", call, shell, use, "trustRules");
