@@ -42,10 +42,9 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
 
 const loadAndRun: Run = async (call, shell) => {
   const { load, findingsOf } = call.command;
-  const code = await (await load()).run(call, shell);
-  if (findingsOf !== undefined && call.output !== "json")
-    await (await import("./base/context/findings.ts")).warnBelowList(call, shell);
-  return code;
+  const { run } = await load();
+  if (findingsOf === undefined || call.output === "json") return run(call, shell);
+  return (await import("./base/context/findings.ts")).runWithWarnings(run, call, shell);
 };
 
 async function parseAnyLine(words: readonly string[]): Promise<Parsed> {

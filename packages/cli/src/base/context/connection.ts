@@ -20,9 +20,28 @@ export interface Connection {
   close(): void;
 }
 
+/** The connections of each run that {@link withKeptConnections} watches. Each run of a command has a shell of its own. */
+const keptConnections = new WeakMap<Shell, Connection[]>();
+
 /** Opens what the command line means. A missing, unreadable or expired certificate is found here. */
 export async function connect(call: Invocation, shell: Shell): Promise<Connection> {
-  return connectContext(await resolveContext(call, shell));
+  const connection = await connectContext(await resolveContext(call, shell));
+  const kept = keptConnections.get(shell);
+  if (kept === undefined) return connection;
+  kept.push(connection);
+  return { ...connection, close: () => undefined };
+}
+
+/** What {@link connect} opens for this shell is added to `kept`, and stays open until `use` has ended. */
+export async function withKeptConnections<A>(shell: Shell, use: (kept: readonly Connection[]) => Promise<A>): Promise<A> {
+  const kept: Connection[] = [];
+  keptConnections.set(shell, kept);
+  try {
+    return await use(kept);
+  } finally {
+    keptConnections.delete(shell);
+    for (const connection of kept) connection.close();
+  }
 }
 
 /** The context that the command line means, with --endpoint in place of its own endpoints, and its certificate renewed if that is due. */

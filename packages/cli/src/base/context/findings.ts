@@ -1,12 +1,11 @@
 /** Findings as warnings below a command's own output. */
 import type { FindingShown } from "@aether/core/internal/monitoring/finding/shapes";
-import type { Invocation } from "../terminal/command.ts";
+import type { Invocation, Run } from "../terminal/command.ts";
 import { Failure } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { clientOf, type Api } from "./api.ts";
-import { connectContext } from "./connection.ts";
-import { resolvedContextOf } from "./resolved-context.ts";
+import { withKeptConnections } from "./connection.ts";
 
 const shownMax = 5;
 
@@ -28,11 +27,14 @@ export async function warnOfFindings(api: Api, shell: Shell, isMeant: (finding: 
   }
 }
 
-/** For a command that declares `findingsOf`, after it has run. */
-export async function warnBelowList({ command: { findingsOf = [] } }: Invocation, shell: Shell): Promise<void> {
-  const context = resolvedContextOf(shell);
-  if (context === undefined) return;
-  const connection = await connectContext(context);
+/** Runs a command that declares `findingsOf`, and then reads its findings over the command's own connection. */
+export function runWithWarnings(run: Run, call: Invocation, shell: Shell): Promise<number> {
+  const { findingsOf = [] } = call.command;
   const isMeant = ({ thing, rule }: FindingShown): boolean => findingsOf.some((name) => name === thing?.noun || name === rule);
-  await warnOfFindings(connection.api, shell, isMeant).finally(() => connection.close());
+  return withKeptConnections(shell, async (kept) => {
+    const code = await run(call, shell);
+    const [connection] = kept;
+    if (connection !== undefined) await warnOfFindings(connection.api, shell, isMeant);
+    return code;
+  });
 }
