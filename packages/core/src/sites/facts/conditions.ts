@@ -1,5 +1,5 @@
 /** The alerts of facts. While facts are unknown, an alert is neither raised nor resolved. */
-import type { Condition } from "../../kernel/condition.ts";
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Facts, Unknown } from "./events.ts";
 import * as faults from "./faults.ts";
@@ -15,7 +15,7 @@ const condition = <T>(
   rule: Rule,
   pick: (facts: Facts) => readonly T[] | Unknown,
   fault: (one: T, world: World, node: string) => string | null,
-  needsPerson = false,
+  advice: Partial<Pick<Finding, "next" | "needsPerson">> = {},
 ): Condition<FactsRow> => ({
   ...rule,
   check(_row, node, world) {
@@ -23,7 +23,12 @@ const condition = <T>(
     if (isUnknown(all)) return "unknown";
     const [first, ...more] = all.flatMap((one) => fault(one, world, node) ?? []);
     if (first === undefined) return null;
-    return { summary: `on ${node}, ${first}${more.length > 0 ? ` (and ${more.length} more)` : ""}`, next, needsPerson };
+    return {
+      summary: `on ${node}, ${first}${more.length > 0 ? ` (and ${more.length} more)` : ""}`,
+      next,
+      needsPerson: false,
+      ...advice,
+    };
   },
 });
 
@@ -43,7 +48,7 @@ export const factsConditions: readonly Condition<FactsRow>[] = [
     { name: "drbd-split-brain", about: "two copies of a DRBD resource have diverged", severity: "critical", forMs: 0 },
     ({ drbd }) => drbd,
     faults.splitBrainFault,
-    true,
+    { needsPerson: true },
   ),
   condition(
     { name: "drbd-out-of-sync", about: "DRBD has blocks out of sync, and no resync runs", severity: "warning", forMs: 30_000 },
@@ -64,6 +69,8 @@ export const factsConditions: readonly Condition<FactsRow>[] = [
     },
     ({ bonds }) => bonds,
     (bond, world, node) => faults.partnerFault(bond) ?? faults.modeFault(world, node, bond),
+    // No command repairs a cable or changes one end's mode.
+    { next: { ...next, when: "to see its links and modes (if the modes differ: docs/runbooks/bond-flip.md)" } },
   ),
   condition(
     { name: "bond-degraded", about: "a bond does not have all its ports", severity: "warning", forMs: 60_000 },

@@ -95,6 +95,19 @@ describe("facts", () => {
     expect(alerts("a")).toContain("drbd-split-brain");
   });
 
+  it("lead from bond ends that differ to the runbook, and its reboot into the other end's mode ends the finding", () => {
+    const ofBond = (id: string) => findings(id).find(({ name }) => name === "bond-no-partner")?.found;
+    report("a", { bonds: [{ ...healthyBond, mode: "balance-rr", lacp: null }] });
+    report("b", { bonds: [{ ...healthyBond, lacp: { partner: null, ports: 1 } }] });
+    const next = { when: expect.stringContaining("docs/runbooks/bond-flip.md"), command: "aether site status" };
+    expect([ofBond("a"), ofBond("b")]).toMatchObject([{ next }, { next }]);
+    contact("a", "suspected");
+    expect(ofBond("a")).toBe("unknown");
+    contact("a", "reachable");
+    for (const id of ["a", "b"]) report(id);
+    expect([ofBond("a"), ofBond("b"), sitePhase(bench.world)]).toEqual([null, null, "multi-node"]);
+  });
+
   it.each<[string, Partial<Facts>, string[]]>([
     ["multi-node", {}, []],
     ["recovering", { drbd: [deviceWith({ replication: "SyncSource", disk: "Inconsistent", outOfSync: true })] }, []],
