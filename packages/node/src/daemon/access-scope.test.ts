@@ -18,7 +18,7 @@ import { clientTls, type TlsMaterial } from "../base/pki/tls.ts";
 import { exitCodes } from "../base/process/exit-codes.ts";
 import { LogTail } from "../base/process/log-tail.ts";
 import { makeLog } from "../base/process/log.ts";
-import { scopedRouteKeys, scopedRoutes } from "../cluster/server/scoped-routes.ts";
+import { scopedRoutes } from "../cluster/server/scoped-routes.ts";
 import { eventually, makeClusterHarness, type ClusterHarness } from "../testing/cluster-harness.ts";
 import { makeTestClient, type TestClient } from "../testing/test-client.ts";
 import { prepareAetherd } from "./aetherd-process.ts";
@@ -47,7 +47,6 @@ it("each route, stream and command has one decision for a scope", () => {
   ];
   const undecided = all.filter(({ name, isOpen }) => isOpen === closed.has(name)).map(({ name }) => name);
   expect(undecided, "add each to testing/closed-to-scopes.txt, or else to scoped-routes.ts or command-decisions.ts").toEqual([]);
-  expect(scopedRoutes.size).toBe(Object.values(scopedRouteKeys).join(" ").split(" ").length);
 });
 
 describe("a member", { timeout: 240_000 }, () => {

@@ -16,6 +16,7 @@ import { askForBids } from "../workloads/scheduler/ask-for-bids.ts";
 import { backupPolicyOf } from "@aether/core/internal/workloads/spec/default-backup";
 import { operatorRoutes } from "@aether/core/internal/identity/operator/routes";
 import { listReach } from "@aether/core/internal/sources/scope/reach";
+import { warnOfNetwork } from "@aether/core/internal/sources/scope/network";
 
 export type PlanParts = WorldParts & AgentParts;
 
@@ -35,7 +36,9 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   handle(operatorRoutes.routes.reach, async (d, { query }) => {
     const at = await readPoint(d, "linearizable");
     const scope = { applications: query.applications.split(",") };
-    return typeof at === "number" ? { applications: listReach(registry, d.store.world, scope) } : at;
+    return typeof at === "number"
+      ? { applications: listReach(registry, d.store.world, scope), warnings: warnOfNetwork(d.store.world) }
+      : at;
   }),
 ];
 

@@ -95,7 +95,8 @@ function cureFor({ name, role, issue, isScoped }: Person): string {
   if (loginIdOf(name) !== undefined) return "run aether login";
   if (issue === 0)
     return "issue it again where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE";
-  return `ask an operator for a new access file (${addLine(name, role, false, isScoped)}), then: aether context import FILE`;
+  const line = addLine(name, role, false, isScoped === true ? " --app APPLICATION" : "");
+  return `ask an operator for a new access file (${line}), then: aether context import FILE`;
 }
 
 export function isKeyOf(certificate: X509Certificate, key: string): boolean {

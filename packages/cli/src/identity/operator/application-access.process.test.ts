@@ -1,7 +1,9 @@
 /** A pipeline and a team with access to one application, beside another, on a real cluster of one member. */
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { WebSocket } from "ws";
 import { processorName } from "@aether/core/internal/workloads/spec/processors";
 import { startProvider } from "@aether/node/internal/identity/login/testing/real-provider";
 import { projectWith } from "../../delivery/compose/testing/folder.ts";
@@ -10,6 +12,7 @@ import { Tab } from "../../monitoring/dashboard-page/testing/tab.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { saveImage } from "../../testing/image-archive.ts";
 import { Operator } from "../../testing/operator.ts";
+import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 
 const foreign = /bank|ledger/;
 const admin = new Operator(
@@ -92,7 +95,8 @@ describe("access to one application", { timeout: 400_000 }, () => {
   // The node need not run containers: what counts is what the cluster accepts.
   it("deploys a Compose project with its build, folder, volume and password, but with no folder of the node", async () => {
     const compose = (volume: string): string =>
-      `name: shop-pr-2\nservices:\n  site:\n    build: site\n    volumes: [./html:/www:ro, "${volume}:/data"]\n    environment: { DB_PASSWORD: hush }\nvolumes:\n  data:\n`;
+      `name: shop-pr-2\nservices:\n  site:\n    build: site\n    volumes: [./html:/www:ro, "${volume}:/data"]\n` +
+      "    environment: { DB_PASSWORD: hush }\nvolumes:\n  data:\n";
     const file = join(
       projectWith({ "compose.yaml": compose("/srv/data"), "site/Dockerfile": "", "html/index.html": "hello" }),
       "compose.yaml",
@@ -151,6 +155,13 @@ describe("access to one application", { timeout: 400_000 }, () => {
     expect([await scale("web"), await scale("ledger"), (await fetch(`${origin}/v1/nodes`, { headers })).status]).toEqual([
       200, 404, 403,
     ]);
+    // The command asks for no log of a workload that it cannot see, so this goes to the stream itself.
+    const { instances } = await admin.json<WorkloadShown>("workload", "show", "ledger-r1");
+    const socket = new WebSocket(`${origin.replace("http", "ws")}/v1/workloads/ledger-r1/logs`, ["aether", `bearer.${token}`]);
+    onTestFinished(() => socket.terminate());
+    await once(socket, "open");
+    socket.send(JSON.stringify({ t: "logs", placement: instances[0]?.placement, follow: false }));
+    expect(String(await once(socket, "message"))).toContain("ledger-r1 has no placement");
     expect(tab.faults).toEqual([]);
   });
 });

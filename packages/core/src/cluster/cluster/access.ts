@@ -5,10 +5,10 @@
 import { theCluster } from "./state.ts";
 import { reject, type Rejection, type DecideContext } from "../../kernel/command.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import { addLine, loginIdOf } from "../../kernel/person.ts";
+import { loginIdOf } from "../../kernel/person.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
-import { operators, type OperatorRow } from "../../identity/operator/state.ts";
+import { operators, type OperatorRow, addAgainLine } from "../../identity/operator/state.ts";
 
 /** The last index before the newest recovery. */
 export const recoveredAt = (world: World): number =>
@@ -32,7 +32,7 @@ export function allOperators(world: World): readonly Stored<OperatorRow>[] {
 export function accessRefusal(name: string, issue: number, row: OperatorRow | undefined, now: number): Rejection | null {
   if (row === undefined || issue > row.issue) return null;
   const refuse = (what: string, hint: string) => reject("unauthenticated", `the certificate of ${name} ${what}`, hint);
-  const ask = `ask an operator for a new access file: ${addLine(name, row.role, row.program, (row.scope ?? row.proposes) !== undefined)}`;
+  const ask = `ask an operator for a new access file: ${addAgainLine(name, row)}`;
   if (row.revoked !== null) return refuse(`was revoked by ${row.revoked.by}`, ask);
   if (issue < row.issue) return refuse("was replaced by a newer one", "import the newer access file: aether context import FILE");
   return !row.renews && now >= row.until ? refuse("has expired", ask) : null;

@@ -13,8 +13,8 @@ import {
   OperatorRevoked,
   OperatorRightsSet,
 } from "./events.ts";
-import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
-import { operators, operatorsMax } from "./state.ts";
+import { dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
+import { operators, operatorsMax, addAgainLine } from "./state.ts";
 import { revokeTokensMadeBy } from "./tokens.ts";
 import { accessRefusal, allOperators, operatorOf, actorRefusal, isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
 import { hasRights, pickRights } from "../scope/patterns.ts";
@@ -60,7 +60,7 @@ export function decideRecord(
   if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
     return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
   if (row?.renews === false) {
-    const hint = `an operator can replace it: aether operator revoke ${id}, then ${addLine(id, role, row.program, hasRights(row))}`;
+    const hint = `an operator can replace it: aether operator revoke ${id}, then ${addAgainLine(id, row)}`;
     return reject("conflict", `the certificate of ${id} was issued for a fixed time`, hint);
   }
   if (row !== undefined && until <= row.until) return { events: [] };

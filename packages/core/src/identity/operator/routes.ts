@@ -81,7 +81,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
       "`applications` is a list of names or patterns with commas. Each that runs is answered with its access to nodes, and with the " +
       "secrets, services, volumes and repositories that are not its own. From 0.8.0 on.",
     query: { applications: text(2048) },
-    success: Schema.Struct({ applications: Schema.Array(Reach) }),
+    success: Schema.Struct({ applications: Schema.Array(Reach), warnings: Schema.Array(Schema.String) }),
   }),
   revoke: route({
     method: "POST",

@@ -14,7 +14,9 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 /** Of a login whose session has ended while its command was on the way. */
 const noRights: Rights = { scope: { applications: [] } };
 
-export function rightsOf(world: World, name: string): Rights {
+export function rightsOf(given: World, name: string): Rights {
+  // A confined world hides the rows of people, and somebody without a row has no limits.
+  const world = given.confinement?.whole ?? given;
   const login = loginIdOf(name);
   if (login === undefined) return pickRights(operatorOf(world, name) ?? {});
   if (!hasRightsTag(name)) return {};

@@ -1,5 +1,19 @@
 /** The commands that somebody with a scope may issue, each with the test of its subject. Any other is refused. */
-import type { DeployApplication } from "../../delivery/application/commands.ts";
+import {
+  DeployApplication,
+  StopApplication,
+  StartApplication,
+  RestartApplication,
+  ScaleService,
+  RevertService,
+  RemoveService,
+  StopService,
+  StartService,
+  RestartService,
+  StopWorkloadInstance,
+  StartWorkloadInstance,
+  RestartWorkloadInstance,
+} from "../../delivery/application/commands.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { AccessScope } from "../../identity/scope/patterns.ts";
 import { scopeOfCaller, outsideScope } from "../../identity/scope/rights.ts";
@@ -12,10 +26,21 @@ import { ownsApplication, ownsPart, stemOf } from "../../workloads/scope/ownersh
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
-import type { ApplyRequest } from "../apply/commands.ts";
+import { type ApplyRequest, ApplyObjects } from "../apply/commands.ts";
 import { objectText, parseId, type Named } from "../object/object.ts";
 import { ownerships } from "../ownership/state.ts";
 import { isOwnSecret } from "./secrets.ts";
+import { ExpireApplication } from "../../delivery/copies/commands.ts";
+import { SetRoutingMaintenance } from "../../delivery/routing/commands.ts";
+import {
+  PromoteDeployment,
+  PauseDeployment,
+  ResumeDeployment,
+  RollBackDeployment,
+  CompleteDeployment,
+} from "../../delivery/deployment/commands.ts";
+import { SetSecret, OfferSecret } from "../../workloads/secret/commands.ts";
+import { admittedNodeRefusal } from "./network.ts";
 
 type Admit = (request: Omit<Proposal, "decision">, scope: AccessScope) => Rejection | null;
 
@@ -59,7 +84,7 @@ const ofBlueprint: Admit = (request, scope) => {
   const { world } = request;
   const { id, tenant, renames } = request.command as typeof DeployApplication.Type;
   if (tenant !== undefined) return outsideScope(scope, `the tenant ${tenant}`);
-  const refusal = ofApplication(request, scope) ?? ofGeneratedSecrets(request, scope);
+  const refusal = ofApplication(request, scope) ?? ofGeneratedSecrets(request, scope) ?? admittedNodeRefusal(world);
   if (refusal !== null || world.countBy(services, "application", id) > 0) return refusal;
   // The logs, backups and secrets of a renamed application still have its former name.
   if (listRenamedFrom(world, id).some((service) => !ownsPart(world, scope, service.id)))
@@ -71,17 +96,25 @@ const ofBlueprint: Admit = (request, scope) => {
 /** Its rule makes a plan, which asks `planRefusal`, and whose steps come here one by one. */
 const byItsPlan: Admit = () => null;
 
-const each = (admit: Admit, types: string) => types.split(" ").map((type) => [type, admit] as const);
+const each = (admit: Admit, commands: readonly { readonly type: string }[]) => commands.map(({ type }) => [type, admit] as const);
 
 export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
-  ...each(ofBlueprint, "DeployApplication"),
-  ...each(ofApplication, "StopApplication StartApplication RestartApplication ExpireApplication"),
-  ...each(ofService, "ScaleService RevertService RemoveService StopService StartService RestartService SetRoutingMaintenance"),
-  ...each(ofService, "StopWorkloadInstance StartWorkloadInstance RestartWorkloadInstance"),
-  ...each(ofService, "PromoteDeployment PauseDeployment ResumeDeployment RollBackDeployment CompleteDeployment"),
-  ...each(ofSecret, "SetSecret"),
-  ...each(ofOffer, "OfferSecret"),
-  ...each(byItsPlan, "ApplyObjects"),
+  ...each(ofBlueprint, [DeployApplication]),
+  ...each(ofApplication, [StopApplication, StartApplication, RestartApplication, ExpireApplication]),
+  ...each(ofService, [
+    ScaleService,
+    RevertService,
+    RemoveService,
+    StopService,
+    StartService,
+    RestartService,
+    SetRoutingMaintenance,
+  ]),
+  ...each(ofService, [StopWorkloadInstance, StartWorkloadInstance, RestartWorkloadInstance]),
+  ...each(ofService, [PromoteDeployment, PauseDeployment, ResumeDeployment, RollBackDeployment, CompleteDeployment]),
+  ...each(ofSecret, [SetSecret]),
+  ...each(ofOffer, [OfferSecret]),
+  ...each(byItsPlan, [ApplyObjects]),
 ]);
 
 /** For what a plan does besides its steps: it reads its objects, changes their owners, and finds what to prune. */

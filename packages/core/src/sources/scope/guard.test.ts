@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import { isPersonRole } from "../../kernel/person.ts";
 import { registry } from "../../registry.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { ownedTables, sharedTables } from "../../workloads/scope/confined-world.ts";
 import { sealedSample } from "../../workloads/secret/testing/samples.ts";
 import { placedKeys } from "../../workloads/spec/keys/places.ts";
 import { objectsIn, type Texts } from "../testing/files.ts";
@@ -11,6 +10,10 @@ import { blueprint, ci, ciScope, imageLine, ScopeBench, secretKeys, volumeKeys }
 import { findLogTarget } from "../../workloads/exec/log-sources.ts";
 import { logLabelsOf } from "../../workloads/logs/labels.ts";
 import { selectsLog } from "../../workloads/logs/search.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { ClusterConfigured } from "../../cluster/cluster/events.ts";
+import { worldFor } from "../../workloads/scope/confined-world.ts";
+import { warnOfNetwork } from "./network.ts";
 
 const forbidden = (text: string) => ({ reason: "forbidden", message: expect.stringContaining(text) });
 const backupKeys = (password: string): string =>
@@ -222,6 +225,51 @@ it("each key that a tenant may use only in part has been decided for scopes", ()
   );
 });
 
-it("the tables of a confined world exist", () => {
-  expect([...ownedTables.keys(), ...sharedTables].filter((name) => registry.noun(name) === undefined)).toEqual([]);
+it("what a removed application has left goes to the scope that covers its name, and to no other", () => {
+  const bench = open();
+  const keys = (name: string): string => `${volumeKeys()}\n${secretKeys(`${name}/db`)}`;
+  for (const name of ["shop-pr-1", "shop-old"]) {
+    bench.setSecret(`${name}/db`);
+    bench.run(blueprint(name, keys(name)));
+    bench.must({ type: "RemoveService", id: `${name}-web` });
+    bench.settle();
+  }
+  const owns = (noun: string, id: string) => worldFor(bench.world, ci).confinement?.owns(noun, id);
+  const ownsLeftovers = (name: string) => [
+    owns("volume", `${name}-web.0.data`),
+    owns("volume-backup", `${name}-web.0.data`),
+    owns("secret", `${name}/db`),
+  ];
+  expect([ownsLeftovers("shop-pr-1"), ownsLeftovers("shop-old")]).toEqual([
+    [true, true, true],
+    [false, false, false],
+  ]);
+  expect(deploy(bench, blueprint("shop-pr-2", keys("shop-old")))).toMatchObject(forbidden("shop-old/db"));
+  expect(deploy(bench, blueprint("shop-pr-2", volumeKeys(', from = "shop-old/shop-old-web"')))).toMatchObject(
+    forbidden("the volume data"),
+  );
+  expect(deploy(bench, blueprint("shop-pr-1", keys("shop-pr-1")))).toMatchObject({
+    answer: { services: [{ name: "shop-pr-1-web" }] },
+  });
+});
+
+it("nothing is deployed while allow_from lets the instances of a node past the private network", () => {
+  const bench = open();
+  expect(warnOfNetwork(bench.world)).toEqual([expect.stringContaining("no private network")]);
+  const admit = (subnet: string) =>
+    bench.apply([ClusterConfigured.of("home", { configuration: { network: { mode: "enforcing", allow_from: [subnet] } } })]);
+  const { key, profile } = bench.world.get(agents, "a1")!.row;
+  bench.apply([{ type: "AgentJoined", v: 1, id: "a3", key, profile, token: "0a0b0c0d0e0f", address: "10.7.0.3" }]);
+  admit("10.7.0.0/24");
+  expect(deploy(bench, blueprint("shop"))).toMatchObject(forbidden("10.7.0.0/24: that covers the node a3"));
+  admit("10.8.0.0/24");
+  expect(deploy(bench, blueprint("shop"))).toMatchObject(isAccepted);
+});
+
+it("the hint for a revoked access file gives the same scope again", () => {
+  const bench = open();
+  bench.must({ type: "RevokeOperator", id: ci.name });
+  expect(deploy(bench, blueprint("shop"))).toMatchObject({
+    hint: expect.stringContaining("add ci --app shop --app 'shop-pr-*' --host '*.preview.example.com' --secret 'mail/*'"),
+  });
 });

@@ -5,7 +5,7 @@
  * 2. It describes the nodes, on which the state of an instance depends, and is shown whole. The routes that list it are closed.
  * 3. Any other table is empty. So a new noun is hidden until it is added here.
  */
-import { certificates } from "../../delivery/certificate/state.ts";
+import { certificates, acmeServers } from "../../delivery/certificate/state.ts";
 import { cloudCertificates } from "../../delivery/cloud-certificate/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { AccessScope } from "../../identity/scope/patterns.ts";
@@ -13,7 +13,7 @@ import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tableName, type Confinement, type Stored, type Table, type TableName, type World } from "../../kernel/world.ts";
 import { alerts, type AlertRow } from "../../monitoring/alert/state.ts";
-import { parentOf } from "../../storage/job/state.ts";
+import { parentOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { artifacts, findUsers } from "../artifact/state.ts";
 import { serviceOfUsed } from "../spec/roles.ts";
@@ -29,6 +29,39 @@ import {
   ownsWorkload,
   stemOf,
 } from "./ownership.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { clusters } from "../../cluster/cluster/state.ts";
+import { disruptions } from "../../cluster/disruption/state.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
+import { fences } from "../../fencing/fence/state.ts";
+import { generations } from "../../cluster/generation/state.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
+import { networkAddresses } from "../../network/address/state.ts";
+import { networkNodes } from "../../network/node/state.ts";
+import { members } from "../../cluster/member/state.ts";
+import { pinnedImages } from "../pinned-image/state.ts";
+import { pools } from "../pool/state.ts";
+import { protections } from "../../maintenance/protection/state.ts";
+import { publicAddresses } from "../../cluster/public-address/state.ts";
+import { siteProfiles } from "../../sites/profile/state.ts";
+import { placements } from "../placement/state.ts";
+import { auctions } from "../auction/state.ts";
+import { accesses } from "../exec/state.ts";
+import { endpoints, addresses } from "../../delivery/discovery/state.ts";
+import { rosters } from "../roster/state.ts";
+import { nics } from "../network/state.ts";
+import { successors } from "../successor/state.ts";
+import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
+import { services } from "../../delivery/application/state.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
+import { hostGrants } from "../host-grant/state.ts";
+import { ownerships } from "../../sources/ownership/state.ts";
+import { catalogs } from "../../storage/backup/state.ts";
+import { secrets } from "../secret/state.ts";
+import { secretVersions } from "../secret-version/state.ts";
+
+/** Its table is declared in a file that this domain may not import. */
+const balancers = { name: "balancer" };
 
 type Owns = (world: World, scope: AccessScope, id: string) => boolean;
 
@@ -53,41 +86,56 @@ const ofArtifact: Owns = (world, scope, digest) =>
   world.get(artifacts, digest)?.row.tags.some(({ name }) => ownsArtifactName(scope, name)) === true ||
   findUsers(world, digest).some((user) => ownsPart(world, scope, stemOf(user)));
 
-export const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
+const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
   // A finding about a job names it as a service.
-  ["app-service", ownsPart],
-  ["deployment", (world, scope, id) => ownsService(world, scope, stemOf(id))],
-  ["routing", ownsService],
-  ["certificate", (world, scope, id) => ownsService(world, scope, world.get(certificates, id)?.row.routing ?? "")],
-  ["cloud-certificate", (world, scope, id) => ownsService(world, scope, world.get(cloudCertificates, id)?.row.routing ?? "")],
-  ["service-address", (world, scope, id) => ownsPart(world, scope, serviceOfUsed(id))],
-  ["host-grant", ownsApplication],
+  [services.name, ownsPart],
+  [deployments.name, (world, scope, id) => ownsService(world, scope, stemOf(id))],
+  [routings.name, ownsService],
+  [certificates.name, (world, scope, id) => ownsService(world, scope, world.get(certificates, id)?.row.routing ?? "")],
+  [cloudCertificates.name, (world, scope, id) => ownsService(world, scope, world.get(cloudCertificates, id)?.row.routing ?? "")],
+  [addresses.name, (world, scope, id) => ownsPart(world, scope, serviceOfUsed(id))],
+  [hostGrants.name, ownsApplication],
   [
-    "ownership",
+    ownerships.name,
     (world, scope, id) => id.startsWith("application/") && ownsApplication(world, scope, id.slice(id.indexOf("/") + 1)),
   ],
-  ...["workload", "placement", "auction", "access", "endpoint", "roster", "nic", "successor", "vm-snapshot"].map(
-    (table) => [table, ofWorkload] as const,
+  ...[workloads, placements, auctions, accesses, endpoints, rosters, nics, successors, vmSnapshots].map(
+    ({ name }) => [name, ofWorkload] as const,
   ),
-  ["volume", ownsVolume],
-  ["volume-backup", ofData],
-  ["volume-job", (world, scope, id) => ofData(world, scope, parentOf(id))],
-  ["secret", ofSecret],
-  ["secret-version", ofSecret],
-  ["artifact", ofArtifact],
-  ["alert", (world, scope, id) => owns(world, scope, world.get(alerts, id)?.row.noun ?? "", id.slice(id.indexOf(":") + 1))],
+  [volumes.name, ownsVolume],
+  [catalogs.name, ofData],
+  [volumeJobs.name, (world, scope, id) => ofData(world, scope, parentOf(id))],
+  [secrets.name, ofSecret],
+  [secretVersions.name, ofSecret],
+  [artifacts.name, ofArtifact],
+  [alerts.name, (world, scope, id) => owns(world, scope, world.get(alerts, id)?.row.noun ?? "", id.slice(id.indexOf(":") + 1))],
 ]);
 
-export const sharedTables: ReadonlySet<string> = new Set(
-  (
-    "acme agent balancer cluster disruption entrance fence generation instance network-address network-node node pinned-image pool " +
-    "protection public-address site-profile"
-  ).split(" "),
+const sharedTables: ReadonlySet<string> = new Set(
+  [
+    acmeServers,
+    balancers,
+    agents,
+    clusters,
+    disruptions,
+    entrances,
+    fences,
+    generations,
+    cloudInstances,
+    networkAddresses,
+    networkNodes,
+    members,
+    pinnedImages,
+    pools,
+    protections,
+    publicAddresses,
+    siteProfiles,
+  ].map(({ name }) => name),
 );
 
 /** The world itself for a caller without a scope. */
 export function worldFor(world: World, caller: Pick<Identity, "name"> & Partial<Identity>): World {
-  const scope = scopeOfCaller(world.confinement?.whole ?? world, { role: "viewer", ...caller });
+  const scope = scopeOfCaller(world, { role: "viewer", ...caller });
   return scope === undefined || world.confinement !== undefined ? world : confineWorld(world, scope);
 }
 

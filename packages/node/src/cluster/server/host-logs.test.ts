@@ -8,11 +8,13 @@ import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { searchLog } from "../../monitoring/overview/search.ts";
 import { entryFor, listAudit } from "./lists.ts";
 import { logHandlers } from "./log-handlers.ts";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 
 const evidence = [{ title: "journal", text: "password=hunter2" }];
 const events = [{ type: "TargetReported", v: 1, id: "0000abcd/a", outcome: "failed", evidence }];
 const entry: RecordedEntry = { index: 1, term: 1, kind: "events", at: 1, actor: { name: "a", role: "agent" }, cause: "", events };
 const store = {
+  world: makePlainWorld(registry),
   applied: 1,
   stats: () => ({ first: 1, historyFirst: 1 }),
   entries: async (from: number) => ({ entries: from === 1 ? [entry] : [], next: 2, first: 1, applied: 1 }),
@@ -31,7 +33,7 @@ it.each([
   ["viewer", false],
 ] as const)("the %s reads a host's journal in the feed, the history and the raw entries: %s", async (role, reads) => {
   const caller = { name: "eve", role };
-  const shown = [await readFeed(caller), JSON.stringify(entryFor(undefined as never, caller, entry))];
+  const shown = [await readFeed(caller), JSON.stringify(entryFor(store.world, caller, entry))];
   expect(shown.map((one) => [one.includes("TargetReported"), one.includes("hunter2")])).toEqual([
     [true, reads],
     [true, reads],

@@ -21,7 +21,11 @@ async function serveSite(): Promise<string> {
     .filter((group) => groups.some(({ name }) => name === group.name))
     .flatMap(({ routes }) => Object.values(routes).map((route) => handle(route, () => reject("conflict", "it was let through"))));
   const router = await openRouter({ groups, handlers, applied: () => 1, onError: () => undefined });
-  const sessions = { authenticate: async (name: string) => ({ row: { name, role: "operator" } }), holds: () => true };
+  const sessions = {
+    authenticate: async (name: string) => ({ row: { name, role: "operator" } }),
+    holds: () => true,
+    rightsOf: () => ({}),
+  };
   const server = createServer();
   new Site({ ...router, sessions } as unknown as SiteParts).serve(server, { scheme: "http", origins: () => [] });
   await once(server.listen(0, "127.0.0.1"), "listening");

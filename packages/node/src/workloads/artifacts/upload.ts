@@ -36,12 +36,13 @@ export async function advanceUpload(
   const tenant = tenantOf(caller);
   if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
     return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
+  const at = await readPoint(parts, "linearizable");
+  if (typeof at !== "number") return at;
   const scope = scopeOfCaller(parts.store.world, caller);
   const named = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
   const request = scope === undefined ? named : withinScope(scope, digest, named);
   if ("rejected" in request) return request;
-  const at = await readPoint(parts, "linearizable");
-  const refusal = typeof at === "number" ? uploadRefusal(parts.store.world, digest, request) : at;
+  const refusal = uploadRefusal(parts.store.world, digest, request);
   if (refusal !== null) return refusal;
   try {
     const isUploaded = await service.isUploaded(digest, bytes);
