@@ -37,7 +37,6 @@ function blueprint(name: string, service: string, word: string, more = ""): stri
 async function ci(code: number, ...words: readonly string[]): Promise<string> {
   const ended = await admin.begin(words, { AETHER_HOME: join(admin.folder, "ci") }).ended;
   const printed = ended.stdout + ended.stderr;
-  console.log(words.join(" "), ended.code, printed); // DEBUG
   expect.soft(ended.code, `${words.join(" ")}\n${printed}`).toBe(code);
   return printed;
 }
