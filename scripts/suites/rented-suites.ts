@@ -22,14 +22,19 @@ export const rentedSuites: readonly Suite[] = [
   },
   {
     name: "rented-compose",
-    about: "three Compose projects under podman and under Docker, through an update, a reboot and a restore",
+    about:
+      "three Compose projects under podman and under Docker, through an update, a reboot and a restore; and releases from git",
     // It runs two clusters at once, and each starts ten containers.
     cost: "alone",
     image: "rented",
-    process: ["packages/cli/src/journey/rented-compose.process.test.ts"],
+    process: [
+      "packages/cli/src/journey/rented-compose.process.test.ts",
+      "packages/cli/src/journey/rented-compose-git.process.test.ts",
+    ],
     covers: [
       "packages/cli/src/delivery/compose",
       "packages/node/src/delivery/compose",
+      "packages/node/src/sources/git/compose",
       "packages/cli/src/journey/testing/rented",
       "packages/node/src/agent/workloads/runtime/container",
       ...["images", "wordpress", "gallery", "wiki"].map((name) => `fixtures/applications/${name}`),
