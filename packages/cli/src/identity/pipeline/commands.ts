@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { tableAndJson, texts } from "../../base/terminal/flags.ts";
+import { tableAndJson, texts, yes } from "../../base/terminal/flags.ts";
 import { rightsFlags } from "../operator/rights-flags.ts";
 
 export const trustCommands: readonly CommandSpec[] = [
@@ -45,7 +45,7 @@ export const trustCommands: readonly CommandSpec[] = [
     summary: "Remove a trust rule, and end its logins",
     examples: [{ line: "aether operator trust remove shop", about: "" }],
     args: [{ name: "name", about: "of the rule" }],
-    flags: [],
+    flags: [yes],
     outputs: tableAndJson,
     load: () => import("./trust.ts").then(({ remove }) => ({ run: remove })),
   },

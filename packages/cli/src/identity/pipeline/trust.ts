@@ -8,6 +8,7 @@ import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -53,6 +54,7 @@ export const list: Run = (call, shell) =>
 export const remove: Run = (call, shell) =>
   withTrustRules(call, shell, async ({ api }) => {
     const name = call.arg("name");
+    await confirm(shell, `the jobs of the trust rule ${printable(name)} will lose their access`, call.switched("yes"));
     const { index, answer } = await clientOf(api).trustRules.remove(name, once());
     printResult(
       call,
