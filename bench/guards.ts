@@ -14,7 +14,7 @@ import type { Guard, GuardsData } from "./results.ts";
 import { pause, report, smallKeys, type Stage } from "./stage.ts";
 import { lowest, median, sum } from "./statistics.ts";
 
-/** raft.md, section 6.3 of the reference, except where the comment says otherwise. */
+/** The bounds that a build must keep. */
 const limits = {
   /** Of the log. The flush of the rows syncs by the clock, ten times a second; on a slow machine that is many per 1,000 commits. */
   syncsPer1000: 20,

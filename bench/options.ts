@@ -141,6 +141,7 @@ export const separate: Readonly<Record<string, string>> = {
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",
   instances: "./instances.ts",
+  fairness: "./fairness.ts",
   upload: "./upload.ts",
   leases: "./leases.ts",
   logs: "./logs/measure.ts",

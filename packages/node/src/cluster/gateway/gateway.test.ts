@@ -6,6 +6,7 @@ import { reject, type Reason } from "@aether/core/internal/kernel/command";
 import { ReadFailed } from "@aether/raft/internal/errors";
 import type { Role } from "@aether/raft/internal/types";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
+import { windows } from "./caller-turns.ts";
 import { makeGateway, type LeaderLink } from "./gateway.ts";
 import { submitCommand } from "./operations.ts";
 
@@ -106,6 +107,19 @@ describe("the gateway", () => {
     });
     expect(await silent.settle(submission(null), 50)).toMatchObject({ rejection: { reason: "ambiguous" } });
     expect(t.asked).toHaveLength(0);
+  });
+
+  it("never submits a command whose deadline has passed while it waited for its turn", async () => {
+    const { eachClient } = windows.forwarding;
+    const unanswered: ((answer: Answer) => void)[] = [];
+    const link: LeaderLink = { submit: (_leader, _submission, answer) => void unanswered.push(answer) };
+    const gateway = makeGateway({ store: { role: follower } as EventStore, link, now: () => 0, random: () => 0 });
+    const burst = Array.from({ length: eachClient }, () => gateway.settle(submission(null), 60_000));
+    expect(await gateway.settle(submission(null), 5)).toMatchObject({ rejection: { reason: "deadline" } });
+    for (const answer of unanswered) answer(done);
+    await Promise.all(burst);
+    await new Promise((resume) => setImmediate(resume));
+    expect(unanswered).toHaveLength(eachClient);
   });
 
   it("turns an unconfirmed read into a typed rejection", async () => {

@@ -9,6 +9,7 @@ import { reject, type Reason, type Rejection } from "@aether/core/internal/kerne
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { Clock, Index, NodeId } from "@aether/raft/internal/types";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
+import { CallerTurns, isClusterItself, type Work } from "./caller-turns.ts";
 
 /** The way to the leader, over this member's own stream connection. */
 export interface LeaderLink {
@@ -22,12 +23,14 @@ export interface GatewayOptions {
   /** Monotonic milliseconds. */
   readonly now: () => number;
   /** Default: the event loop's. */
-  readonly timers?: Pick<Clock, "after">;
+  readonly timers?: Pick<Clock, "after"> & Partial<Pick<Clock, "immediate">>;
   /** Uniform in [0, 1), for the jitter between tries. */
   readonly random: () => number;
 }
 
 export interface Gateway {
+  /** Shared by all requests and streams of this member. Without it each stream takes turns by itself. */
+  readonly turns?: CallerTurns;
   /** One try, no waiting: here or at the leader. For streams, whose clients retry by themselves. */
   submit(s: Submission, done: (a: Answer) => void): void;
   /**
@@ -56,17 +59,36 @@ export function makeGateway(o: GatewayOptions): Gateway {
     if (role.leader === 0) return done({ ok: false, rejection: noLeader(), leader: 0 });
     o.link.submit(role.leader, s, done);
   };
+  const immediate = (turn: () => void): void => (timers.immediate ? timers.immediate(turn) : systemClock.immediate(turn));
+  const turns = new CallerTurns({ now: o.now, immediate }, () => o.store.role);
   const submitOnce = (s: Submission, deadlineMs: number): Promise<Answer> =>
-    new Promise((resolve) => {
-      const cancel = timers.after(deadlineMs, () =>
-        resolve({ ok: false, rejection: unanswered(s), leader: o.store.role.leader }),
-      );
-      submit(s, (a) => {
-        cancel();
-        resolve(a);
+    new Promise((resolve, fail) => {
+      let state: "waiting" | "submitted" | "expired" = "waiting";
+      const cancel = timers.after(deadlineMs, () => {
+        resolve({ ok: false, rejection: state === "waiting" ? notItsTurn : unanswered(s), leader: o.store.role.leader });
+        state = "expired";
       });
+      const work: Work = (release) => {
+        // The caller has been told that nothing was done.
+        if (state === "expired") return release();
+        state = "submitted";
+        try {
+          submit(s, (answer) => {
+            release();
+            cancel();
+            resolve(answer);
+          });
+        } catch (error) {
+          // A rule that throws fails its own request, and not the caller in whose turn it ran.
+          release();
+          fail(error);
+        }
+      };
+      if (isClusterItself(s.actor)) work(() => undefined);
+      else turns.add({ key: `requests of ${s.actor.role}:${s.actor.name}`, usesReserve: false }, work);
     });
   return {
+    turns,
     submit,
     settle: async (s, deadlineMs) => {
       const until = o.now() + deadlineMs;
@@ -100,6 +122,8 @@ export function makeGateway(o: GatewayOptions): Gateway {
 function worthAnotherTry(reason: Reason, s: Submission): boolean {
   return harmless.has(reason) || (reason === "ambiguous" && (s.request !== null || isHarmlessToRepeat(s.command)));
 }
+
+const notItsTurn = reject("overloaded", "earlier commands are still unanswered", "slow down and try again");
 
 const noLeader = (): Rejection =>
   reject("no_leader", "no leader is known at the moment", "an election usually takes less than two seconds: try again");

@@ -5,6 +5,7 @@ import { reject, type Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
+import { windows } from "./caller-turns.ts";
 import type { Gateway } from "./gateway.ts";
 import { openStreamSession, type StreamSocket } from "./stream-session.ts";
 
@@ -39,6 +40,9 @@ const arrange = (caller: Identity = operator, row?: object) => {
   const socket: StreamSocket = {
     get bufferedAmount() {
       return state.buffered;
+    },
+    get readyState() {
+      return state.closed === 0 ? 1 : 3;
     },
     send: (data, onSent) => {
       sent.push(codec.unpack(data) as unknown[]);
@@ -131,10 +135,10 @@ describe("a command stream", () => {
     t.send(...Array.from({ length: streamInFlightMax + 1 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]));
     await settled();
     expect(t.sent[1]?.map((f) => (f as unknown[]).slice(0, 3))).toEqual([[streamInFlightMax, 0, "too_many"]]);
-    expect(t.held).toHaveLength(streamInFlightMax);
+    expect(t.held).toHaveLength(windows.leading.eachClient);
     t.held[0]?.done(ok(5));
     t.send([9000, { type: "SetSetting", id: "a", value: 1 }, null]);
-    expect(t.held).toHaveLength(streamInFlightMax + 1);
+    expect(t.session.inFlight).toBe(streamInFlightMax);
     expect(t.session.inFlight).toBe(streamInFlightMax);
   });
 
@@ -146,6 +150,28 @@ describe("a command stream", () => {
     expect(t.held).toHaveLength(20);
     await settled();
     expect(t.held.map(({ submission }) => submission.command["value"])).toEqual([...frames.keys()]);
+  });
+
+  it("lets a follower's other clients and its agents pass a burst that it has forwarded", async () => {
+    const t = arrange(member);
+    t.state.commandMs = 1;
+    const others: Identity[] = [
+      { name: "ada", role: "operator" },
+      { name: "a1", role: "agent" },
+    ];
+    const actors = [...Array.from({ length: 100 }, () => operator), ...others];
+    t.send(...actors.map((actor, seq) => [seq, { type: "SetSetting", id: "a", value: seq }, null, actor]));
+    await settled();
+    expect(t.held.slice(20, 24).map(({ submission }) => submission.actor.name)).toEqual(["ops", "ada", "a1", "ops"]);
+  });
+
+  it("drops the commands that still wait when their connection has closed", async () => {
+    const t = arrange();
+    t.state.commandMs = 1;
+    t.send(...Array.from({ length: 40 }, (_, seq) => [seq, { type: "SetSetting", id: "a", value: seq }, null]));
+    t.state.closed = 1006;
+    await settled();
+    expect([t.held.length, t.session.inFlight]).toEqual([20, 20]);
   });
 
   it("stops reading from a client that does not read its answers", async () => {

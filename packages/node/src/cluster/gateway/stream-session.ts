@@ -7,10 +7,12 @@ import { frameKinds, streamInFlightMax, type HelloFrame, type ServerFrame } from
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { readTurns } from "@aether/store/internal/turns";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { Packr } from "msgpackr";
 import { byName } from "@aether/core/internal/kernel/world";
+import { CallerTurns, isClusterItself, type Caller } from "./caller-turns.ts";
 import type { Gateway } from "./gateway.ts";
 
 /** Largest message taken from a client, bytes. */
@@ -22,15 +24,14 @@ const resumeBelowBytes = 256 * 1024;
 const dropAboveBytes = 64 * 1024 * 1024;
 /** About so many bytes of rows are answered at once; further reads wait for a later turn of the event loop. */
 const readBytesMax = 512 * 1024;
-/** After so much work, commands wait for the next turn of the event loop: thousands of costly ones would hold up the heartbeats. */
-const turnMs = 20;
-const commandsPerStep = 16;
+const closedState = 3;
 const readDeadlineMs = 5_000;
 const limits = { inFlight: streamInFlightMax, messageBytes: streamMessageBytesMax };
 
 /** What the session needs of a websocket. */
 export interface StreamSocket {
   readonly bufferedAmount: number;
+  readonly readyState?: number;
   send(data: Uint8Array, sent: (error?: Error | null) => void): void;
   pause(): void;
   resume(): void;
@@ -94,12 +95,7 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     const frame = [seq, frameKinds.done, a.index, a.version, a.changed, a.replayed] as const;
     send(a.answer === undefined ? frame : [...frame, a.answer]);
   };
-  const serve = inTurns((frame) => {
-    const submission = toSubmission(frame, caller, d);
-    if (!("rejected" in submission)) return d.gateway.submit(submission, (a) => settled(frame.seq, a));
-    if (submission.reason === "forbidden") d.onDenied(`stream: ${submission.message}`, caller);
-    settled(frame.seq, { ok: false, rejection: submission, leader: 0 });
-  });
+  const submitInTurn = commandSubmitter(socket, caller, d, settled);
   const answerReads = readAnswerer(d.store, (frame) => {
     inFlight--;
     send(frame);
@@ -116,7 +112,7 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
       // Frames beyond the limit are taken out of `frames` and refused.
       for (const { seq } of frames.splice(streamInFlightMax - inFlight)) refuse(seq, tooMany());
       inFlight += frames.length;
-      serve(frames.filter(({ body }) => body.type !== "get"));
+      for (const frame of frames) if (frame.body.type !== "get") submitInTurn(frame);
       const reads = frames.filter(({ body }) => body.type === "get");
       // All reads of a message share one barrier.
       if (reads.length > 0) void d.gateway.barrier(readDeadlineMs).then((at) => answerReads(reads, at));
@@ -131,27 +127,33 @@ interface ParsedFrame {
   readonly actor: unknown;
 }
 
-/** Serves one connection's commands in their order. Once they have taken `turnMs`, the rest waits for the next turn of the event loop. */
-function inTurns(serve: (frame: ParsedFrame) => void): (frames: readonly ParsedFrame[]) => void {
-  const waiting: ParsedFrame[] = [];
-  let spentMs = 0;
-  const work = (): void => {
-    while (waiting.length > 0 && spentMs < turnMs) {
-      const began = performance.now();
-      for (const frame of waiting.splice(0, commandsPerStep)) serve(frame);
-      spentMs += performance.now() - began;
-      if (spentMs >= turnMs) setImmediate(nextTurn);
-    }
+/** A command is parsed only when its turn has come, because parsing is much of its cost. */
+function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps, settled: (seq: number, answer: Answer) => void) {
+  const turns = d.gateway.turns ?? new CallerTurns(systemClock, () => ({ state: "leader", term: 0, leader: 0 }));
+  const direct: Caller = { key: `streams of ${clientOf(caller)}`, usesReserve: isClusterItself(caller) };
+  /** All that a follower forwards for itself and its agents is one caller, so that it keeps its order. */
+  const callerOf = (frame: ParsedFrame): Caller => {
+    const actor = caller.role === "member" ? parseActor(frame.actor) : null;
+    if (actor === null || isClusterItself(actor)) return direct;
+    return { key: `${clientOf(actor)} through ${caller.name}`, usesReserve: false };
   };
-  const nextTurn = (): void => {
-    spentMs = 0;
-    work();
+  const submit = (frame: ParsedFrame, done: (answer: Answer) => void): void => {
+    // The client may have gone on at another member, and this command would undo its later ones.
+    const submission = socket.readyState === closedState ? connectionClosed : toSubmission(frame, caller, d);
+    if (!("rejected" in submission)) return d.gateway.submit(submission, done);
+    if (submission.reason === "forbidden") d.onDenied(`stream: ${submission.message}`, caller);
+    done({ ok: false, rejection: submission, leader: 0 });
   };
-  return (frames) => {
-    waiting.push(...frames);
-    work();
-  };
+  return (frame: ParsedFrame): void =>
+    turns.add(callerOf(frame), (release) =>
+      submit(frame, (answer) => {
+        release();
+        settled(frame.seq, answer);
+      }),
+    );
 }
+
+const connectionClosed = reject("deadline", "the connection closed before the command had its turn", "");
 
 /** Answers one connection's reads once their barrier is settled. */
 function readAnswerer(store: EventStore, send: (frame: ServerFrame) => void) {
