@@ -55,6 +55,14 @@ it("it starts again when the file has changed meanwhile", async () => {
   expect((await downloader().get(await serve(breaking(later)))).digest).toBe(digestOf(later));
 });
 
+it("a part that nobody asked for is not taken for the file", async () => {
+  const server = await serve((_, response) => {
+    if (server.asked.length > 1) response.end(content);
+    else response.writeHead(206, { "content-range": `bytes 0-9/${content.length}` }).end(content.subarray(0, 10));
+  });
+  expect((await downloader().get({ url: server.url })).digest).toBe(digest);
+});
+
 it("the cache answers for a digest, unless its copy is damaged", async () => {
   const { url, asked } = await serve((_, response) => response.end(content));
   const { get } = downloader();

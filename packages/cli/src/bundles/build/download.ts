@@ -129,7 +129,7 @@ async function fetchOnce(request: Download, draft: Draft, { env, report }: Downl
   const answer = await openFollowingRedirects(url, ownHeaders ?? {}, rangeHeaders(heldBytes, validator), env);
 
   const isRequestedRest =
-    answer.statusCode === 206 && answer.headers["content-range"]?.startsWith(`bytes ${heldBytes}-`) === true;
+    heldBytes > 0 && answer.statusCode === 206 && answer.headers["content-range"]?.startsWith(`bytes ${heldBytes}-`) === true;
   if (isRequestedRest) {
     await appendAll(draft.path, withProgress(answer, heldBytes, request.url, report));
     return "resumed";
