@@ -216,10 +216,12 @@ async function pollRotation({ call, connection }: Rotating, progress: Follow): P
     const isPastDeadline = performance.now() >= deadline;
     const rotation = await readRotation(connection.api).catch((error: unknown) => {
       // An outage, in which no member or no quorum answers, is sat out until the deadline. Any other error ends the command at once.
-      if (isOutage(error) && !isPastDeadline) return null;
+      if (isOutage(error) && !isPastDeadline) return undefined;
       throw error;
     });
-    if (rotation !== null) {
+    if (rotation === null)
+      throw new Failure(exit.notFound, "the cluster has no rotation", "to start one: aether cluster rotate-secret");
+    if (rotation !== undefined) {
       if (!isRunning(rotation.phase) || isPastDeadline || call.switched("detach")) return rotation;
       progress.say(progressText(rotation));
     }
