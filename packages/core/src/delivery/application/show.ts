@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { routeAddresses } from "../routing/addresses.ts";
+import { isConfirmed } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
 import { preparationDeadline, findBlocker, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
@@ -168,6 +169,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(stop !== undefined && { reason: `it waits for ${stop.waitsFor}` }),
     ...(stop?.needsPerson === true && { waitsForStart: true }),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
+    ...(state === "preparing" && candidate !== undefined && showProving(world, service, sides)),
     ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
@@ -177,6 +179,18 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };
+}
+
+/** For a candidate whose instances are all ready: what it still waits for, and where it serves meanwhile. */
+function showProving(world: World, service: Service, { deployment, candidate, split }: Sides) {
+  const healthyMs = deployment?.row.rollout.healthyMs ?? 0;
+  if (candidate === undefined || healthyMs === 0 || candidate.size === 0 || candidate.ready.length < candidate.size) return {};
+  const proving = `${candidate.ready.length} of ${candidate.size} ready, and must stay so for ${healthyMs / 1_000} s`;
+  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === candidate.workload);
+  const serves = split === whole && routed?.weight === whole && routed.instances.length > 0 && isConfirmed(world, service.id);
+  if (!serves) return { reason: proving };
+  const [address] = routeAddresses(world, candidate.release.routes);
+  return { split, reason: address === undefined ? proving : `${proving}; it serves at ${address}` };
 }
 
 function showSide(side: Side, { candidate, running, split }: Sides): SideShown {

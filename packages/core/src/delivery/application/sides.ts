@@ -1,6 +1,6 @@
 /** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
 import { supports } from "../../cluster/cluster/state.ts";
-import { activeOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
+import { activeOf, phaseOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -58,8 +58,9 @@ export function computeSides(world: World, service: Service): Sides {
   if (row === undefined || candidate === undefined) return only(stable);
   const isShared = stable?.workload === candidate.workload;
   if (row.state !== "rolling-back") {
-    if (isShared || stable === undefined) return { ...only(candidate), split: row.split };
-    return { ...only(stable), running: [stable, candidate], split: effectiveSplit(row.split, stable, candidate) };
+    const split = servesUnproven(row, stable, candidate) ? whole : row.split;
+    if (isShared || stable === undefined) return { ...only(candidate), split };
+    return { ...only(stable), running: [stable, candidate], split: effectiveSplit(split, stable, candidate) };
   }
   if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
   // Traffic stays where healthy instances are.
@@ -68,6 +69,17 @@ export function computeSides(world: World, service: Service): Sides {
   const rest = standIns(service.row, candidate, stable.size - stable.ready.length);
   const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
   return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
+}
+
+/**
+ * Whether the candidate gets all traffic while its instances still wait out `healthy_for`. Before a first release nobody serves, and a
+ * rollback returns to a release that has served. The deployment's verdict waits as always, and the stable side stays until then.
+ */
+function servesUnproven(row: DeploymentRow, stable: Side | undefined, { ready, size, workload }: Side): boolean {
+  const { gate, split } = stepOf(row);
+  if (phaseOf(row) !== "preparing" || gate || split !== whole) return false;
+  if (size === 0 || ready.length < size) return false;
+  return stable === undefined || (row.cause === "rollback" && stable.workload !== workload);
 }
 
 /** Whether the deployment replaces instances with volumes in place, each after the one before has proven itself (careful-update.ts). */

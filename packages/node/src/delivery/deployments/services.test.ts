@@ -78,6 +78,17 @@ describe("deploying", () => {
 });
 
 describe("going back after completion", () => {
+  it("reaches visitors once its instances are ready, and returns them if those fail before they have proven healthy", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2));
+    site.must("RevertService", "web", {});
+    await site.pass(3_000);
+    expect([site.split(), site.deployment("web.3").state]).toEqual(["web-r2 0% ×4, web-r3 100% ×4", "preparing"]);
+    site.report("web-r3", { phase: "failed" });
+    await site.pass();
+    expect([site.split(), site.deployment("web.3").state]).toEqual(["web-r2 100% ×4", "rolled-back"]);
+  });
+
   it("deploys the release before, or a named one, in one switch", async () => {
     const site = await servingSite();
     expect(site.refusal({ type: "RevertService", id: "web" })).toBe("not_found: web has no earlier release");

@@ -7,11 +7,13 @@ const minute = 60_000;
 const short = '[services.deployment]\nsteps = [{ percent = 25, observe = "1m" }]\nhold = "1m"\n';
 
 describe("a first release", () => {
-  it("gets traffic only when all of its instances have proven healthy, whatever the strategy", async () => {
+  it("serves once all of its instances are ready, and completes when they have proven healthy, whatever the strategy", async () => {
     const site = new Site();
     site.refusal(site.command(serviceText(1), {}, { strategy: "canary" }));
     await site.pass(9_000);
-    expect([site.split(), site.running()]).toEqual(["web-r1 100% ×0", "web-r1 ×4"]);
+    expect([site.split(), site.running()]).toEqual(["web-r1 100% ×4", "web-r1 ×4"]);
+    const reason = "4 of 4 ready, and must stay so for 10 s";
+    expect(site.deployment("web.1")).toMatchObject({ state: "preparing", split: 10_000, reason });
     await site.pass(2_000);
     expect([site.split(), site.deployment("web.1").state]).toEqual(["web-r1 100% ×4", "completed"]);
   });
