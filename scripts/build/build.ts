@@ -14,6 +14,7 @@ import { embedPrograms } from "../../packages/node/src/base/build/embed-programs
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { finishMappings, finishText } from "./bundle-text.ts";
 import { commonChunk } from "./common-chunk.ts";
+import { mcpEffect } from "./mcp-effect.ts";
 import { clientDeclarations } from "../../packaging/client-types.ts";
 import { listContents, packageFiles } from "../../packaging/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "../../packaging/notices.ts";
@@ -172,7 +173,7 @@ const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
     splitting: true,
     chunkNames: "parts/[name]-[hash]",
-    plugins: [commonChunk, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
+    plugins: [commonChunk, mcpEffect, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
   await bundle(["aetherd"], "packages/node", {
     ...resident,

@@ -12,9 +12,9 @@ const names = (some: readonly { readonly path: readonly string[] }[]) => some.ma
 const isPlural = (word = ""): boolean => /(?<!s|u|^chassi|^tl)s$/.test(word);
 
 describe("the grammar", () => {
-  it("has at most 48 words at the top, each under one heading", () => {
+  it("has at most 50 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
-    expect(top.length).toBeLessThanOrEqual(48);
+    expect(top.length).toBeLessThanOrEqual(50);
     expect(
       listHeadings(commands, groups)
         .flatMap(([, words]) => words)

@@ -18,6 +18,7 @@ import { guardData } from "./sources/data-guard/guard.ts";
 import { ApplyGitCommit } from "./sources/git-source/commands.ts";
 import { guardRestoreFromGit } from "./sources/git-source/suspend-on-restore.ts";
 import { guardOwners } from "./sources/ownership/guard.ts";
+import { ApproveProposal } from "./sources/proposal/commands.ts";
 import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
 import { admitInScope, guardScope } from "./sources/scope/guard.ts";
 import { isPersonRole } from "./kernel/person.ts";
@@ -53,7 +54,7 @@ function only({ type }: { readonly type: string }): Guard["covers"] {
   return (rule) => rule.type === type;
 }
 
-/** The two commands that apply a plan are left out, because each of their steps is covered. */
+/** The commands that apply a plan are left out, because each of their steps is covered. */
 function peoplesCommands({ type, roles }: CommandType): boolean {
-  return roles.includes("operator") && type !== ApplyObjects.type && type !== ApplyGitCommit.type;
+  return roles.includes("operator") && ![ApplyObjects, ApplyGitCommit, ApproveProposal].some((command) => command.type === type);
 }

@@ -27,6 +27,7 @@ import { rebootAdapter } from "./maintenance/reboot/adapter.ts";
 import { alertRuleNoun } from "./monitoring/alert-rule/alert-rule.ts";
 import { secretNoun } from "./workloads/secret/secret.ts";
 import { gitSourceNoun } from "./sources/git-source/git-source.ts";
+import { proposalNoun } from "./sources/proposal/proposal.ts";
 import { guards } from "./guards.ts";
 import { withGuards } from "./kernel/guard.ts";
 
@@ -69,6 +70,7 @@ const sorted = sortNouns([
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),
   gitSourceNoun(getRegistry),
+  proposalNoun(getRegistry),
 ]);
 const nouns = [...sorted, alertRuleNoun(sorted), ownershipNoun(getRegistry)];
 const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefined));

@@ -2,11 +2,13 @@ import type { Domain } from "../base/terminal/command.ts";
 import { allOutputs, file, tableAndJson, yes } from "../base/terminal/flags.ts";
 import { fleetExportFlags } from "../metal/fleet-file/commands.ts";
 import { gitCommands, gitGroup } from "./git/commands.ts";
+import { mcpCommand } from "./mcp/commands.ts";
+import { proposalCommands, proposalGroup } from "./proposal/commands.ts";
 
 export const sources: Domain = {
   heading: "Files",
-  groups: [{ path: ["fleet", "owner"], summary: "Who owns which object, and what others have changed" }, gitGroup],
-  completion: { kinds: ["git-source"], load: () => import("./git/completion.ts") },
+  groups: [{ path: ["fleet", "owner"], summary: "Who owns which object, and what others have changed" }, gitGroup, proposalGroup],
+  completion: { kinds: ["git-source", "proposal"], load: () => import("./completion.ts") },
   commands: [
     {
       path: ["export"],
@@ -43,5 +45,7 @@ export const sources: Domain = {
       load: async () => ({ run: (await import("./owners.ts")).remove }),
     },
     ...gitCommands,
+    ...proposalCommands,
+    mcpCommand,
   ],
 };

@@ -6,6 +6,7 @@ import { planBytesMax } from "@aether/core/internal/sources/apply/routes";
 import { withChangedSpecs, type Change, type PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { findMention, hasWellKnownName } from "@aether/core/internal/sources/file/foreign";
 import { placeAt } from "@aether/core/internal/sources/file/read";
+import type { FileChange } from "@aether/core/internal/sources/file/routes";
 import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
 import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
@@ -198,17 +199,17 @@ export function commitPlan(
 
 /** As `aether run` and `aether deploy` do. It throws at the first that fails; the others go on without it. */
 export async function followChanges(
-  changes: readonly Change[],
+  changes: readonly (Change | FileChange)[],
   written: Written,
   { connection, call, shell }: Following,
 ): Promise<void> {
   // The one result of -o json is printed already.
   const quiet = call.output === "json" ? { ...shell, out: () => undefined } : shell;
-  const applications = changes.flatMap(({ kind, name, after }) => (kind === "application" && after !== null ? name : []));
+  const declared = changes.filter(({ action }) => action === "add" || action === "change");
+  const applications = declared.flatMap(({ kind, name }) => (kind === "application" ? name : []));
   if (applications.length > 0)
     await followRoutes({ connection, call, shell }, ({ application }) => applications.includes(application));
-  for (const { kind, name, after } of changes)
-    if (kind === "workload" && after !== null) await followStart(connection, name, written, call, quiet);
+  for (const { kind, name } of declared) if (kind === "workload") await followStart(connection, name, written, call, quiet);
   const ids = changes.flatMap(({ deployments = [] }) => deployments);
   if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");
   if (applications.length > 0) await warnOfClosedApplications({ connection, call, shell }, applications);

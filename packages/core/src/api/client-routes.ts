@@ -527,6 +527,14 @@ export const clientRoutes = {
   hostRecord: {
     get: "GET /v1/host-record",
   },
+  proposals: {
+    list: "GET /v1/proposals",
+    get: "GET /v1/proposals/{id}",
+    plan: "POST /v1/proposal-plan",
+    submit: "POST /v1/proposals",
+    approve: "POST /v1/proposals/{id}/approve",
+    reject: "POST /v1/proposals/{id}/reject",
+  },
   trustRules: {
     list: "GET /v1/trust-rules",
     set: "PUT /v1/trust-rules/{name}",
@@ -740,6 +748,7 @@ export interface DeclaredGroups {
   roleRemovals: typeof import("../bundles/role-removal/routes.ts").roleRemovalRoutes;
   vmRoutes: typeof import("../delivery/vm-route/routes.ts").vmRouteRoutes;
   hostRecord: typeof import("../cluster/host-record/routes.ts").hostRecordRoutes;
+  proposals: typeof import("../sources/proposal/routes.ts").proposalRoutes;
   trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;

@@ -225,6 +225,7 @@ export const featureTable = {
   hookWarnings: { level: 8, agents: true, title: "warnings of a failure inside a backup hook's pipe" },
   packages: { level: 8, title: "packages" },
   failover: { level: 8, agents: true, title: "automatic failovers" },
+  proposals: { level: 8, title: "proposals" },
   rehearsals: { level: 8, title: "rehearsals of the loss of nodes" },
   commandRoles: { level: 8, agents: true, title: "roles that a command checks" },
   singlePeers: { level: 8, agents: true, title: "references to one peer" },

@@ -116,6 +116,7 @@ export const pages: Readonly<Record<string, Page>> = {
   "node show": one("nodes"),
   "node top": one("nodes"),
   "operation approve": one("operations"),
+  "proposal approve": one("proposals"),
   "operation resume": one("operations", "retry"),
   "operation show": one("operations"),
   "operator list": list("people"),

@@ -20,6 +20,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ["deployments", { title: "Deployments", group: "Run", needs: apiPaths.deployments.list, nouns: ["deployment"] }],
   ["routes", { title: "Routes", group: "Run", needs: apiPaths.routings.list }],
   ["git", { title: "Git sources", group: "Run", needs: apiPaths.git.list, nouns: ["git-source"] }],
+  ["proposals", { title: "Proposals", group: "Run", needs: apiPaths.proposals.list, nouns: ["proposal"] }],
 
   // Data
   [

@@ -199,6 +199,29 @@ describe("a member", { timeout: 240_000 }, () => {
     expect(JSON.stringify(await streams)).not.toContain("bank");
   });
 
+  it("shows only the own applications' proposals, and tells a proposer how to propose", async () => {
+    const { publicKey, privateKey } = makeKeyPair();
+    const grant = { name: "kim", role: "viewer", proposes: true, publicKey };
+    const { certificate } = await must<{ certificate: string }>("POST", "/v1/operators", grant);
+    const proposer = connect({ ca: cluster.ca.certificate, certificate, key: privateKey });
+    expect((await proposer.any("PUT", "/v1/objects", {})).body).toMatchObject({
+      hint: expect.stringContaining("proposal create"),
+    });
+    for (const [name, status] of [
+      ["bank-pr-1", 404],
+      ["shop-pr-1", 200],
+    ] as const) {
+      const request = { objects: objectsIn(blueprint(name), new RulesBench().world, operator) };
+      const { body } = await proposer.any("POST", "/v1/proposals", { request, reason: "a test" });
+      expect(body).toMatchObject({ changed: true });
+      const { id } = (body as { answer: { id: string } }).answer;
+      expect(await scoped.any("GET", `/v1/proposals/${id}`)).toMatchObject({ status });
+      expect(await scoped.any("POST", `/v1/proposals/${id}/approve`, {})).toMatchObject({ status });
+    }
+    const listed = await scoped.any("GET", "/v1/proposals");
+    expect(listed.body).toMatchObject({ proposals: [{ author: "kim", state: "approved", changes: [{ name: "shop-pr-1" }] }] });
+  });
+
   it("issues a certificate whose role earlier releases refuse, also when it is renewed", async () => {
     const renewed = await reissue(cluster.ca, new X509Certificate(scopedTls.certificate));
     for (const pem of [scopedTls.certificate, renewed])

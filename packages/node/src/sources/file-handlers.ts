@@ -1,5 +1,7 @@
 /** The routes of files. Their readers and writers are loaded at the first request. */
-import { fileRoutes } from "@aether/core/internal/sources/file/routes";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { fileRoutes, type FilePlan, type FileRequest } from "@aether/core/internal/sources/file/routes";
 import { noObject, showObject } from "@aether/core/internal/sources/object/routes";
 import { TenantShares } from "../base/http/tenant-shares.ts";
 import { readPoint } from "../cluster/gateway/operations.ts";
@@ -22,13 +24,15 @@ export const fileHandlers: readonly Handler<FilePlanParts>[] = [
     const { files, faults } = exportObjects([object]);
     return { name: "", text: "", ...files[0], faults };
   }),
-  handle(routes.plan, async (d, { payload, caller }) => {
-    const tenant = shareKeyOf(d.store.world, caller);
-    const release = tenant === undefined ? () => undefined : tenantsPlans.take(tenant);
-    if ("rejected" in release) return release;
-    return import("./plan-file.ts").then(({ planFile }) => planFile(d, payload, caller)).finally(release);
-  }),
+  handle(routes.plan, (d, { payload, caller }) => planWithinShare(d, payload, caller)),
   handle(routes.schema, async (_d, { params }) =>
     (await import("@aether/core/internal/sources/file/json-schema")).jsonSchemas[params.kind]?.(),
   ),
 ];
+
+export async function planWithinShare(d: FilePlanParts, payload: FileRequest, caller: Identity): Promise<FilePlan | Rejection> {
+  const tenant = shareKeyOf(d.store.world, caller);
+  const release = tenant === undefined ? () => undefined : tenantsPlans.take(tenant);
+  if ("rejected" in release) return release;
+  return import("./plan-file.ts").then(({ planFile }) => planFile(d, payload, caller)).finally(release);
+}

@@ -1,4 +1,4 @@
-/** Plans of `aether apply`, and git sources, on a member. */
+/** Plans of `aether apply`, proposals and git sources on a member. */
 import type { AgentService } from "../cluster/agent-sessions/service.ts";
 import { defineModule } from "../cluster/module-contract.ts";
 import { fileHandlers } from "./file-handlers.ts";
@@ -6,6 +6,7 @@ import { gitHandlers } from "./git-handlers.ts";
 import { GitService, type GitServiceParts } from "./git-service.ts";
 import { webhookServer } from "./git/webhook.ts";
 import { planHandlers } from "./plan-handlers.ts";
+import { proposalHandlers } from "./proposal-handlers.ts";
 
 export const sourcesModule = defineModule({
   start: (s: GitServiceParts & { readonly agents: AgentService }) => {
@@ -22,7 +23,7 @@ export const sourcesModule = defineModule({
   },
   handlers: (serve) => {
     serve(planHandlers, (s) => ({ ...s.operations, agents: s.agents }));
-    serve(fileHandlers, (s) => ({ ...s.operations, agents: s.agents, secrets: s.secrets }));
+    serve([...fileHandlers, ...proposalHandlers], (s) => ({ ...s.operations, agents: s.agents, secrets: s.secrets }));
     serve(gitHandlers, (s) => ({ ...s.operations, git: s.git }));
   },
 });

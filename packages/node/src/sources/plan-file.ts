@@ -87,7 +87,7 @@ function withoutFileName({ line, column, message, hint }: PlacedFault): FileFaul
   return { line, column, message, hint };
 }
 
-function describeChange(change: Change): FileChange {
+export function describeChange(change: Change): FileChange {
   const { kind, name, action, deployments = [] } = change;
   return { kind, name, action, deployments, keys: changedKeys(change) };
 }
@@ -102,7 +102,7 @@ function listOwningSources(world: World, changes: readonly Change[]): readonly s
 }
 
 /** A change of a machine's template starts the machine afresh. A change outside the template, such as of its replicas, gets no warning. */
-function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[] {
+export function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[] {
   const isUpdateOfWorkload = kind === "workload" && before !== null && after !== null;
   if (!isUpdateOfWorkload) return [];
   const oldTemplate = (before as WorkloadSpec).template;
@@ -114,7 +114,7 @@ function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[
   return [`${name} starts again from its ${bootMedium}: its root disk is no volume, and is lost`];
 }
 
-function listGeneratedSecrets(changes: readonly Change[]): readonly string[] {
+export function listGeneratedSecrets(changes: readonly Change[]): readonly string[] {
   return changes.flatMap(({ kind, after }) => {
     if (kind !== "application" || after === null) return [];
     const { generatedSecrets = [], tenant } = after as DeclaredApplication;
@@ -123,7 +123,7 @@ function listGeneratedSecrets(changes: readonly Change[]): readonly string[] {
 }
 
 /** A missing secret is a note and no fault, because a secret store or a node's file may have it. */
-function noteMissingSecrets(
+export function noteMissingSecrets(
   world: World,
   specs: readonly WorkloadSpec[],
   generated: readonly string[],

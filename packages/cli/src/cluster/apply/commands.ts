@@ -1,21 +1,7 @@
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import type { CommandSpec } from "../../base/terminal/command.ts";
 import { confirmVolume, detach, tableAndJson, text, texts, timeout } from "../../base/terminal/flags.ts";
 import { composeFlags } from "../../delivery/compose/commands.ts";
-
-const files = { name: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" } as const;
-const stage = text("stage", "NAME", "of the blueprints that have stages");
-const copyName = text("name", "NAME", "of the one blueprint, in place of its own; other files are left out");
-
-const planFlags: readonly Flag[] = [
-  text("owner", "NAME", "it owns these objects from now on"),
-  { ...text("drift", "HOW", "refuse (default) or record others' changes"), completion: ["refuse", "record"] },
-  { name: "take-over", kind: "switch", about: "take objects from other owners" },
-  { name: "prune", kind: "switch", about: "remove what no file has any more" },
-  { name: "replace", kind: "switch", about: "roll back deployments under way that differ" },
-  stage,
-  copyName,
-  ...composeFlags,
-];
+import { copyName, files, planFlags, stage } from "../../sources/plan-flags.ts";
 
 export const applyCommands: readonly CommandSpec[] = [
   {

@@ -23,7 +23,7 @@ const isProgram = (world: World, name: string): boolean => operatorOf(world, nam
  * is an admin. Null for a program of the cluster, whose name has a colon, for a program's access file and the names that it has added, and
  * for names that have added each other in a circle, which would hide that person.
  */
-function personOf(world: World, name: string): string | null {
+export function personOf(world: World, name: string): string | null {
   if (name.includes(":")) return null;
   const seen = new Set<string>();
   for (let at = name; !seen.has(at);) {
@@ -37,6 +37,9 @@ function personOf(world: World, name: string): string | null {
   return null;
 }
 
+/** A name without the id of its login, and without its tenant. */
+export const userNameOf = (name: string): string => name.replace(/[+@].*/, "");
+
 /** Why these two names do not count as two people for this operation, or null. */
 function whySamePerson(world: World, first: string, second: string, row: OperationRow): string | null {
   const one = personOf(world, first);
@@ -47,7 +50,7 @@ function whySamePerson(world: World, first: string, second: string, row: Operati
   const secondLogin = loginIdOf(second);
   if (firstLogin !== undefined && secondLogin !== undefined)
     return firstLogin === secondLogin ? "both are logins of one account" : null;
-  if (one.split(/[+@]/, 1)[0] === other.split(/[+@]/, 1)[0]) return "both have the same user name";
+  if (userNameOf(one) === userNameOf(other)) return "both have the same user name";
   // An admin can issue any access. This only keeps one from making the second person because an operation waits for one.
   const isMadeFor = (name: string, by: string): boolean =>
     operatorOf(world, name)?.addedBy === by && issueOf(world, name) !== issueAtRequest(row, name);

@@ -56,7 +56,8 @@ export interface Moment {
 }
 
 /** Who has made a change. A row knows less than an entry. */
-export type Origin = Moment & Partial<Pick<Logged, "commit" | "isRestore">> & { readonly actor: Pick<Identity, "name"> };
+export type Origin = Moment &
+  Partial<Pick<Logged, "commit" | "proposal" | "isRestore">> & { readonly actor: Pick<Identity, "name"> };
 
 export const link = (thing: string, text: string, moment?: Moment | null): Link => ({
   relation: "because",
@@ -119,7 +120,11 @@ export function change(inquiry: Inquiry, last: Link, origin: Origin | undefined,
   const { world, caller } = inquiry;
   if (origin === undefined) return { links: [last], cause: "change", undo };
   const by = (thing: string, text: string): Link => ({ ...link(thing, text, origin), relation: "by" });
-  const { commit, actor, isRestore } = origin;
+  const { commit, proposal, actor, isRestore } = origin;
+  if (proposal !== undefined) {
+    const text = `${actor.name}, who approved proposal ${proposal.id} of ${proposal.author}`;
+    return { links: [last, by(last.thing, text)], cause: "change", undo };
+  }
   if (commit === undefined) {
     const text = isRestore === true ? `a restore of ${actor.name}` : actor.name;
     return { links: [last, by(last.thing, text)], cause: "change", undo };

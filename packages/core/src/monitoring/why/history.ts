@@ -11,6 +11,7 @@ import { EntranceClosed, EntranceCloseOrdered } from "../../delivery/ingress/eve
 import { isHttp } from "../../delivery/routing/plan.ts";
 import type { DomainEvent, Identity, RecordedEntry } from "../../kernel/event.ts";
 import { GitCommitApplied } from "../../sources/git-source/events.ts";
+import { ProposalApproved } from "../../sources/proposal/events.ts";
 import { parentOf } from "../../storage/job/state.ts";
 
 /** An event, with what its entry says of it. */
@@ -20,6 +21,8 @@ export interface Logged<E = DomainEvent> {
   readonly actor: Identity;
   /** The commit that the entry applies. */
   readonly commit?: { readonly source: string; readonly id: string; readonly subject: string };
+  /** The proposal that the entry applies. The actor has approved it. */
+  readonly proposal?: { readonly id: string; readonly author: string };
   readonly isRestore: boolean;
   readonly event: E;
 }
@@ -113,10 +116,12 @@ export function makeUnfolder(): (entry: RecordedEntry) => readonly Logged[] {
   return (entry) => {
     const applied = entry.events.find(({ type }) => type === GitCommitApplied.type) as typeof GitCommitApplied.Type | undefined;
     const commit = applied && { source: applied.id, id: applied.commit.id, subject: applied.commit.subject };
+    const proposal = entry.events.find(({ type }) => type === ProposalApproved.type) as typeof ProposalApproved.Type | undefined;
+    const source = { ...(commit && { commit }), ...(proposal && { proposal }) };
     return entry.events.toReversed().flatMap((event): Logged | readonly Logged[] => {
       if (event.type === RestoreApplied.type) applyingEntries.set(event.id, entry);
       if (event.type !== RestorePartStaged.type)
-        return { index: entry.index, at: entry.at, actor: entry.actor, ...(commit && { commit }), isRestore: false, event };
+        return { index: entry.index, at: entry.at, actor: entry.actor, ...source, isRestore: false, event };
       const applying = applyingEntries.get(event.id.replace(/\/\d+$/, ""));
       if (applying === undefined) return [];
       const { index, at, actor } = applying;

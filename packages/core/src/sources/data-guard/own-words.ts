@@ -18,6 +18,8 @@ import { listUndeclared } from "../ownership/unlisted.ts";
 import { ApplyGitCommit } from "../git-source/commands.ts";
 import { gitSources } from "../git-source/state.ts";
 import { renamedAwayServices, undeclaredServices } from "../object/application.ts";
+import { ApproveProposal } from "../proposal/commands.ts";
+import { proposals } from "../proposal/state.ts";
 
 type Covers = (stake: VolumeAtStake, command: Command, world: World) => boolean;
 
@@ -62,5 +64,7 @@ export function withOwnWords(stakes: Stakes, command: Command, world: World): St
 export function undeclaredBy(command: Command, world: World, actor: Identity): readonly string[] {
   if (command.type === DeployApplication.type)
     return [...undeclaredServices(world, actor, command.id, command), ...renamedAwayServices(world, actor, command.id, command)];
+  const approved = command.type === ApproveProposal.type ? world.get(proposals, command.id)?.row : undefined;
+  if (approved?.state === "open") return listUndeclared(world, approved.request, actor);
   return command.type === ApplyObjects.type ? listUndeclared(world, command as typeof ApplyObjects.Type, actor) : [];
 }

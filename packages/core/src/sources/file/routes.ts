@@ -20,7 +20,7 @@ const Beside = Struct({
 });
 export type Beside = typeof Beside.Type;
 
-const FileRequest = Struct({
+export const FileRequest = Struct({
   name: matching(/^[^/\p{Cc}]{1,255}$/u, "the file's name, such as web.toml"),
   /** A member does nothing else while it reads. */
   text: text(2 ** 18),
@@ -38,7 +38,7 @@ export type FileRequest = typeof FileRequest.Type;
 const FileFault = Struct({ line: Count, column: Count, message: Text, hint: Text });
 export type FileFault = typeof FileFault.Type;
 
-const FileChange = Struct({
+export const FileChange = Struct({
   kind: Text,
   name: Text,
   action: Text,
@@ -48,7 +48,7 @@ const FileChange = Struct({
 });
 export type FileChange = typeof FileChange.Type;
 
-const FilePlan = named(
+export const FilePlan = named(
   "FilePlan",
   Struct({
     /** With any, nothing else counts: ask again with these in `beside`. */

@@ -29,6 +29,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { type ApplyRequest, ApplyObjects } from "../apply/commands.ts";
 import { objectText, parseId, type Named } from "../object/object.ts";
 import { ownerships } from "../ownership/state.ts";
+import { ApproveProposal, RejectProposal, SubmitProposal } from "../proposal/commands.ts";
 import { isOwnSecret } from "./secrets.ts";
 import { ExpireApplication } from "../../delivery/copies/commands.ts";
 import { SetRoutingMaintenance } from "../../delivery/routing/commands.ts";
@@ -96,6 +97,9 @@ const ofBlueprint: Admit = (request, scope) => {
 /** Its rule makes a plan, which asks `planRefusal`, and whose steps come here one by one. */
 const byItsPlan: Admit = () => null;
 
+/** Its rule reads its subject through `worldFor`. */
+const inConfinedWorld: Admit = () => null;
+
 const each = (admit: Admit, commands: readonly { readonly type: string }[]) => commands.map(({ type }) => [type, admit] as const);
 
 export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
@@ -114,7 +118,8 @@ export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
   ...each(ofService, [PromoteDeployment, PauseDeployment, ResumeDeployment, RollBackDeployment, CompleteDeployment]),
   ...each(ofSecret, [SetSecret]),
   ...each(ofOffer, [OfferSecret]),
-  ...each(byItsPlan, [ApplyObjects]),
+  ...each(byItsPlan, [ApplyObjects, SubmitProposal, ApproveProposal]),
+  ...each(inConfinedWorld, [RejectProposal]),
 ]);
 
 /** For what a plan does besides its steps: it reads its objects, changes their owners, and finds what to prune. */

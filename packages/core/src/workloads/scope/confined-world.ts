@@ -13,6 +13,7 @@ import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tableName, type Confinement, type Stored, type Table, type TableName, type World } from "../../kernel/world.ts";
 import { alerts, type AlertRow } from "../../monitoring/alert/state.ts";
+import { proposals } from "../../sources/proposal/state.ts";
 import { parentOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { artifacts, findUsers } from "../artifact/state.ts";
@@ -82,6 +83,11 @@ const ofSecret: Owns = (world, scope, path) =>
   ].some(({ id }) => ownsPart(world, scope, id)) ||
   world.by(certificates, "secret", path).some(({ row }) => ownsService(world, scope, row.routing));
 
+const ofProposal: Owns = (world, scope, id) =>
+  world
+    .get(proposals, id)
+    ?.row.changes.every(({ kind, name }) => kind === "application" && ownsApplication(world, scope, name)) === true;
+
 const ofArtifact: Owns = (world, scope, digest) =>
   world.get(artifacts, digest)?.row.tags.some(({ name }) => ownsArtifactName(scope, name)) === true ||
   findUsers(world, digest).some((user) => ownsPart(world, scope, stemOf(user)));
@@ -108,6 +114,7 @@ const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
   [secrets.name, ofSecret],
   [secretVersions.name, ofSecret],
   [artifacts.name, ofArtifact],
+  [proposals.name, ofProposal],
   [alerts.name, (world, scope, id) => owns(world, scope, world.get(alerts, id)?.row.noun ?? "", id.slice(id.indexOf(":") + 1))],
 ]);
 

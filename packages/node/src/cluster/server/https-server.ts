@@ -161,7 +161,7 @@ export function admitCaller(
   req: IncomingMessage,
   caller: Identity,
   onRefused: HttpsServerOptions["onRefused"],
-  { scope }: Rights = {},
+  { scope, proposes }: Rights = {},
 ): Call | (Rejection & { readonly allow?: string }) {
   const url = parseUrl(req.url ?? "/");
   if (url === null) return reject("invalid", "the request's path is not a path", "");
@@ -187,6 +187,12 @@ export function admitCaller(
       "forbidden",
       `the people of tenant ${tenantOf(caller)} may not ${method} ${url.pathname}`,
       "ask an operator of the cluster",
+    );
+  if (proposes === true)
+    return reject(
+      "forbidden",
+      `${caller.name} may only read and propose, and may not ${method} ${url.pathname}`,
+      "ask an operator, or propose a file: aether proposal create FILE --reason TEXT",
     );
   const who = `a certificate of role ${caller.role}`;
   const hint = `it takes one of role ${verdict.route.roles.join(" or ")}${verdict.route.roles.includes("operator") ? ": ask an operator" : ""}`;

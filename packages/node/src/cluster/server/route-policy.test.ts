@@ -21,12 +21,13 @@ describe("role × route", () => {
     expect(today).toEqual(released);
   });
 
-  it("gives a viewer nothing but reads, plans, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
+  it("gives a viewer only reads, plans, proposals, renewal, logout and links, an agent only health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
       const harmless =
         /^POST \/v1\/(certificate\/renew|rotation\/certificate|logout|dashboard\/(links|.*\/end)|objects\/plan|stakes):/;
-      if (!harmless.test(may)) expect(may).not.toMatch(/^(PUT|POST|DELETE) .*: .*viewer/);
+      const proposing = /^POST \/v1\/(proposal-plan|proposals|proposals\/.*\/reject):/;
+      if (!harmless.test(may) && !proposing.test(may)) expect(may).not.toMatch(/^(PUT|POST|DELETE) .*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }

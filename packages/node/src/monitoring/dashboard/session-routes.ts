@@ -47,6 +47,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   operators: ["revoke"],
   plans: ["make", "apply"],
   power: ["set"],
+  proposals: ["approve", "reject"],
   // The person brings the host's login, so the session gains only a join token by it.
   provisionings: ["hostKey", "start", "cancel"],
   receivers: ["resume", "test"],

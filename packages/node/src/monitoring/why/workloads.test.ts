@@ -5,6 +5,8 @@ import type { RecordedEntry } from "@aether/core/internal/kernel/event";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { GitCommitApplied, GitSourceSet } from "@aether/core/internal/sources/git-source/events";
 import { plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
+import { ProposalApproved } from "@aether/core/internal/sources/proposal/events";
+import { samples as proposalSamples } from "@aether/core/internal/sources/proposal/testing/samples";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { SecretRemoved } from "@aether/core/internal/workloads/secret/events";
 import { GiB, MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -29,6 +31,16 @@ async function running(...[spec, template]: Parameters<typeof specOf>): Promise<
 }
 
 describe("an instance that fails", () => {
+  it("is traced to the author and the approver of a proposal", async () => {
+    const site = await running();
+    site.apply(proposalSamples.slice(0, 1));
+    const approved = ProposalApproved.of("5f3a9c1e", { author: "assistant", revision: "0".repeat(16) });
+    site.apply([approved, WorkloadDeclared.of("web", { spec: specOf(onA1, typo) })]);
+    await site.pass();
+    await site.fail("web", exited(127), exited(127, 2));
+    expect(await site.chain("web")).toContain("by ops, who approved proposal 5f3a9c1e of assistant");
+  });
+
   it("is traced to the change of its file, with each link's entry and the instance's last lines", async () => {
     const site = await running();
     const before = site.world.index;

@@ -1,0 +1,34 @@
+/** `aether proposal create FILE…`. */
+import { withChangedSpecs } from "@aether/core/internal/sources/apply/shapes";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { readAllFiles } from "../files.ts";
+import { hasUploads } from "../pin.ts";
+import { makePlan } from "../plan.ts";
+import { submitProposal, withProposals } from "./requests.ts";
+import { formatSubmission } from "./text.ts";
+
+const uploadHint = "a proposal uploads nothing; name an image, or an artifact that the cluster has: aether artifact list";
+
+export const run: Run = async (call, shell) => {
+  const files = await readAllFiles(call, shell);
+  if (files.clusters.length > 0) throw usage("a cluster's own file cannot be proposed", "name the other files");
+  return withProposals(call, shell, async (connection) => {
+    const { request, plan, projects, changedSecrets } = await makePlan(files, { connection, call, shell });
+    if (changedSecrets.length > 0)
+      throw usage(
+        `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
+        "set it first: aether secret set NAME -",
+      );
+    if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
+    const explainUpload = (error: unknown): never => {
+      const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);
+      throw isUpload ? new Failure(error.code, error.message, uploadHint, error.reason) : error;
+    };
+    const changed = withChangedSpecs(request, plan.changes);
+    const proposal = await submitProposal(connection.api, changed, call.text("reason") ?? "").catch(explainUpload);
+    printResult(call, shell, proposal, formatSubmission(proposal));
+    return exit.done;
+  });
+};

@@ -1,0 +1,44 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { hex, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+import { ApplyRequest } from "../apply/commands.ts";
+
+export const ProposalReason = text(2_000);
+
+/** A person must be able to read the whole plan. */
+export const proposedChangesMax = 20;
+
+/** What stays known of a change when its plan can no longer be made. */
+export const ProposedChange = Schema.Struct({ kind: Schema.String, name: Schema.String, action: Schema.String });
+export type ProposedChange = typeof ProposedChange.Type;
+
+/** The entry's actor is the author. */
+export const ProposalSubmitted = defineEvent({
+  type: "ProposalSubmitted",
+  v: 1,
+  level: 8,
+  fields: {
+    reason: ProposalReason,
+    expires: Timestamp,
+    revision: hex(16, 16),
+    /** Of the author's access file. */
+    issue: Index,
+    changes: listOf(ProposedChange, proposedChangesMax),
+    request: ApplyRequest,
+  },
+});
+
+/** The entry's actor has approved, and its other events are the plan's. It repeats the author, so that this one entry names both. */
+export const ProposalApproved = defineEvent({
+  type: "ProposalApproved",
+  v: 1,
+  level: 8,
+  fields: { author: Schema.String, revision: hex(16, 16) },
+});
+
+export const ProposalRejected = defineEvent({ type: "ProposalRejected", v: 1, level: 8, fields: { reason: ProposalReason } });
+export const ProposalExpired = defineEvent({ type: "ProposalExpired", v: 1, level: 8, fields: {} });
+export const ProposalForgotten = defineEvent({ type: "ProposalForgotten", v: 1, level: 8, fields: {} });
+
+export const proposalEvents = [ProposalSubmitted, ProposalApproved, ProposalRejected, ProposalExpired, ProposalForgotten];
+export type ProposalEvent = EventOf<(typeof proposalEvents)[number]>;
