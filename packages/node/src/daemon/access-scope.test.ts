@@ -1,5 +1,5 @@
 /** Somebody with access to the application shop asks a real member, which runs in this process, for everything. */
-import { X509Certificate } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
@@ -220,6 +220,25 @@ describe("a member", { timeout: 240_000 }, () => {
     }
     const listed = await scoped.any("GET", "/v1/proposals");
     expect(listed.body).toMatchObject({ proposals: [{ author: "kim", state: "approved", changes: [{ name: "shop-pr-1" }] }] });
+  });
+
+  it("gives an artifact only to who has its content, and only under an own name", async () => {
+    const content = "the ledger";
+    const path = `/v1/artifacts/sha256:${hash("sha256", content)}`;
+    const upload = async (client: TestClient, name: string, proof?: string) => {
+      const body = { bytes: content.length, tag: { name, version: "1", file: "a.txt", temporary: false }, proof };
+      return eventually("the upload ends", 60_000, async () => {
+        const answer = await client.any("POST", `${path}/upload`, body);
+        return answer.status !== 200 || JSON.stringify(answer.body).includes("stored") ? answer.status : undefined;
+      });
+    };
+    await admin.any("PUT", `${path}/bytes?offset=0&bytes=${content.length}`, content);
+    expect(await upload(admin, "bank")).toBe(200);
+    expect((await scoped.any("GET", path)).status).toBe(404);
+    const proof = `sha256:${hash("sha256", `ci\n${content}`)}`;
+    expect([await upload(scoped, "shop"), await upload(scoped, "blog", proof), await upload(scoped, "shop", proof)]).toEqual([
+      403, 403, 200,
+    ]);
   });
 
   it("issues a certificate whose role earlier releases refuse, also when it is renewed", async () => {

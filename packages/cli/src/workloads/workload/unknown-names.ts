@@ -20,9 +20,13 @@ export async function unknownNames(
   tenant?: string,
   ownTenant?: string,
   comingSecrets: readonly string[] = [],
+  seesAllServices = true,
 ): Promise<readonly string[]> {
   return (
-    await Promise.all([unknownSecrets(api, all, comingSecrets, tenant, ownTenant), unknownServices(api, all, tenant)])
+    await Promise.all([
+      unknownSecrets(api, all, comingSecrets, tenant, ownTenant),
+      seesAllServices ? unknownServices(api, all, tenant) : [],
+    ])
   ).flat();
 }
 

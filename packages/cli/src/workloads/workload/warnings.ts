@@ -1,5 +1,5 @@
 import type { Connection } from "../../base/context/connection.ts";
-import { ownTenant } from "../../base/pki/person.ts";
+import { ownTenant, mayBeScoped } from "../../base/pki/person.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { unknownNames, type Named } from "./unknown-names.ts";
@@ -18,5 +18,7 @@ export async function warnOfUnknownNames(
   comingSecrets: readonly string[] = [],
 ): Promise<readonly string[]> {
   const own = await ownTenant(context);
-  return warn(shell, await unknownNames(api, all, tenant ?? own, own, comingSecrets));
+  // To somebody with a scope, a used service of another application would look missing.
+  const seesAllServices = !(await mayBeScoped(context));
+  return warn(shell, await unknownNames(api, all, tenant ?? own, own, comingSecrets, seesAllServices));
 }

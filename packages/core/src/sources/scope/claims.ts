@@ -128,7 +128,11 @@ function claimRoute({ world, scope, held }: Claimant, route: Route): readonly Cl
 
 /** A name that leads nowhere is a claim too, because anybody's service may get it later. */
 function claimServices({ world, after, scope }: Claimant, { name, spec: { template } }: Part): readonly Claim[] {
-  const needed = [...listNeededServices(template), ...Object.values(template.hostAliases ?? {}).map(serviceOfUsed)];
+  const needed = [
+    ...listNeededServices(template),
+    ...Object.values(template.hostAliases ?? {}).map(serviceOfUsed),
+    template.container?.networkOf ?? [],
+  ].flat();
   const foreign = needed.filter((id) => !ownsPart(after, scope, id)).map((id) => `the service ${fullNameOf(world, id)}`);
   // At its next deployment, a user of a missing service would be bound to this one.
   const isAwaited =

@@ -14,6 +14,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { worldFor } from "../../workloads/scope/confined-world.ts";
 import { warnOfNetwork } from "./network.ts";
+import { applicationKind } from "../object/application.ts";
 
 const forbidden = (text: string) => ({ reason: "forbidden", message: expect.stringContaining(text) });
 const backupKeys = (password: string): string =>
@@ -57,6 +58,8 @@ describe("through a file, a writer with a scope", () => {
     ["the node's folder /srv/pictures", mount],
     ["the device /dev/fuse", 'devices = [{ source = "/dev/fuse" }]'],
     ["the capability SYS_ADMIN", 'capabilities = ["SYS_ADMIN"]'],
+    ["a device by its CDI name", 'cdi_devices = ["nvidia.com/gpu=all"]'],
+    ["ulimits", "ulimits = { memlock = -1 }"],
     ["a privileged container", "privileged = true"],
     ["the socket of a node's container engine", 'engine_socket = "/var/run/docker.sock"'],
     ["the fixed port 2222", 'ports = [{ name = "ssh", to = 22, host = 2222 }]'],
@@ -133,6 +136,14 @@ describe("through a file, a writer with a scope", () => {
     const bench = open(routes("/shop"));
     expect(deploy(bench, blueprint("shop", routes("/shopping")))).toMatchObject(forbidden("example.com/shopping"));
     expect(deploy(bench, blueprint("shop", routes("/shop/api")))).toMatchObject(isAccepted);
+  });
+
+  it("adds no path to a granted host that another application serves", () => {
+    const bench = open();
+    const theirs = objectsIn(blueprint("bank", 'routes = [{ host = "a.preview.example.com" }]'), bench.world, operator)[0];
+    bench.apply(applicationKind.reserve?.(bench.world, theirs?.spec as never, "bank") ?? []);
+    const below = blueprint("shop", 'routes = [{ host = "a.preview.example.com", path = "/login" }]');
+    expect(deploy(bench, below)).toMatchObject(forbidden("a.preview.example.com/login"));
   });
 
   it("reaches no other application by a name, a rename, a tenant, a generated secret or an owner", () => {
