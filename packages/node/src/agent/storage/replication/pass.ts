@@ -6,6 +6,7 @@
  */
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readlink } from "node:fs/promises";
+import { mayBeInMemory } from "../drivers/in-memory.ts";
 import type { Chunks } from "./disk-chunks.ts";
 import { bytesOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented } from "./listing.ts";
 import type { Entry, FileEntry, Listing } from "./listing.ts";
@@ -34,7 +35,9 @@ const settledMs = 2_000;
 const statsAtOnce = 64;
 
 export async function pass(folder: string, options: PassOptions): Promise<Listing> {
-  const walk = new Walk(options);
+  // Where times tell nothing, every file is read again. The walk itself reports a folder that cannot be read.
+  const trustsTimes = options.before.size > 0 && !(await mayBeInMemory(folder).catch(() => true));
+  const walk = new Walk(trustsTimes ? options : { ...options, before: new Map() });
   // The slash follows a link that an operator has put in the volume's place.
   await walk.folder(Buffer.from(`${folder}/`), "/");
   return walk.listing;
