@@ -1,10 +1,10 @@
 /** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `canary-verdict-rules.ts`. */
-import { advance, deployments, isLastStep, phaseOf, stepOf, type Deployment } from "../deployment/state.ts";
+import { advance, deployments, isLastStep, stepOf, type Deployment } from "../deployment/state.ts";
 import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { serviceOf } from "../release/release.ts";
+import { siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -24,8 +24,7 @@ import {
   unreadyDeadline,
 } from "./candidate-health.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
-import { services, type Service } from "./state.ts";
-import { findStopInTheWay } from "./stops.ts";
+import type { Service } from "./state.ts";
 import { hasOnly } from "./workload-plan.ts";
 
 /** Longer than a dead entrance takes to count as lost. */
@@ -81,8 +80,10 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
       ? firstHoldDeadline(world, candidate, row, now)
       : (outageDeadline(candidate, row) ?? unreadyDeadline(candidate, row));
   const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
-  const reason =
-    routesFault ?? brokenBy(candidate, row) ?? crash ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
+  // A service that is started while it waits for its siblings has no ready instance yet. The start has a deadline of its own.
+  const isStarting = row.state === "holding" && service.row.order?.kind === "start";
+  const isOut = outage !== undefined && !isStarting && isDue(outage.at);
+  const reason = routesFault ?? brokenBy(candidate, row) ?? crash ?? (isOut ? outage.reason() : undefined);
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
 }
 
@@ -132,9 +133,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
-    // Services that are released together keep their way back until all have come this far.
-    const waits = hasSiblingBehind(world, deployment) && !holdsUpStart(world, service, deployment);
-    return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
+    return !isInDoubt && !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
   },
@@ -171,20 +170,3 @@ function confirmation({ world, service, deployment, isRouted }: Situation): Next
   if (!isRouted || !isConfirmed(world, service.id)) return undefined;
   return [advance(deployment, "routing-confirmed", isLastStep(deployment.row) ? "holding" : "observing")];
 }
-
-const hasSiblingBehind = (world: World, deployment: Deployment): boolean =>
-  siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
-
-/** A stopped service starts only after its deployment. So that must end if the start is ordered, or if a sibling waits for a start. */
-function holdsUpStart(world: World, service: Service, deployment: Deployment): boolean {
-  if (service.row.isStopped !== true) return false;
-  if (service.row.order?.kind === "start") return true;
-  return siblingsOf(world, deployment).some((sibling) => {
-    const owner = world.get(services, serviceOf(sibling.id));
-    return sibling.row.state === "queued" && owner !== undefined && findStopInTheWay(world, owner, sibling) !== undefined;
-  });
-}
-
-/** The deployments that were requested together with this one. The time is compared because a removed service's ids are used again. */
-const siblingsOf = (world: World, { row }: Deployment): readonly Deployment[] =>
-  row.together.flatMap((id) => world.get(deployments, id) ?? []).filter((each) => each.row.requestedAt === row.requestedAt);

@@ -59,7 +59,7 @@ export function computeSides(world: World, service: Service): Sides {
   const isShared = stable?.workload === candidate.workload;
   if (row.state !== "rolling-back") {
     const split = servesUnproven(row, stable, candidate) ? whole : row.split;
-    if (isShared || stable === undefined) return { ...only(candidate), split };
+    if (isShared || stable === undefined || staysDown(world, service, stable, row)) return { ...only(candidate), split };
     return { ...only(stable), running: [stable, candidate], split: effectiveSplit(split, stable, candidate) };
   }
   if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
@@ -81,6 +81,10 @@ function servesUnproven(row: DeploymentRow, stable: Side | undefined, { ready, s
   if (size === 0 || ready.length < size) return false;
   return stable === undefined || (row.cause === "rollback" && stable.workload !== workload);
 }
+
+/** A service that has taken its candidate while it was stopped starts without the earlier release, which must not meet a migration. */
+const staysDown = (world: World, service: Service, stable: Side, row: DeploymentRow): boolean =>
+  phaseOf(row) === "holding" && service.row.isStopped !== true && world.get(workloads, stable.workload)?.row.wanted !== "running";
 
 /** Whether the deployment replaces instances with volumes in place, each after the one before has proven itself (careful-update.ts). */
 export const isCareful = ({ stable, candidate }: Sides): boolean =>

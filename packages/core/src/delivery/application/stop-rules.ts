@@ -104,7 +104,7 @@ function orderRefusal(world: World, actor: Identity, service: Service, kind: Ord
   return releases.flatMap((release) => blockedRestartRefusal(world, release) ?? [])[0] ?? null;
 }
 
-/** The deployment of a stopped service ends within moments once a start is ordered, so the start waits for it and is not refused. */
+/** The deployment of a stopped service does its part within moments, so a start waits for it and is not refused. */
 export const startRefusal = (world: World, service: Service): Rejection | null =>
   service.row.isStopped === true ? null : deploymentRefusal(world, service, "alone");
 

@@ -15,6 +15,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { activeOf, deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { waitsForSiblings } from "../deployment/siblings.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { workloadName } from "../release/release.ts";
 import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
@@ -55,7 +56,9 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   const kind = service.row.order?.kind;
   // The deployment of a stopped service ends within moments. An instance that started before that would fail its deadlines.
   const deployment = findForwardDeployment(world, service.id);
-  if (deployment !== undefined) return `deployment ${deployment.id} to end`;
+  // Its siblings may take long, or need this very service. So it starts with the new release, and can still be rolled back with them.
+  const isInTheWay = deployment !== undefined && !(kind === "start" && waitsForSiblings(world, deployment));
+  if (isInTheWay) return `deployment ${deployment.id} to end`;
   const queued = kind === "start" ? findDeploymentBeforeStart(world, service) : undefined;
   if (queued !== undefined) return `deployment ${queued.id} and its jobs to end`;
   const ordered = world.by(services, "application", service.row.application).filter(({ row }) => row.order !== undefined);

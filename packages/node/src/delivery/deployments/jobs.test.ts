@@ -40,14 +40,14 @@ describe("a release with a migration, deployed while the application is stopped"
   const blueprint = (release: number): string =>
     database + serviceText(release, 'uses = ["db"]') + migrate(release, 'uses = ["db"]');
 
-  async function stopAndDeploy(): Promise<Site> {
+  async function stopAndDeploy(format = blueprint): Promise<Site> {
     const site = new Site();
-    await site.deploy(blueprint(1));
+    await site.deploy(format(1));
     await site.pass(15_000);
     await finish(site, "succeeded");
     await site.pass(15_000);
     await site.order("StopApplication", "shop");
-    await site.deploy(blueprint(2));
+    await site.deploy(format(2));
     expect(site.running()).toBe("");
     return site;
   }
@@ -63,6 +63,25 @@ describe("a release with a migration, deployed while the application is stopped"
     expect(site.running()).toBe("db ×1, migrate ×1");
     await finish(site, phase);
     expect(site.running()).toBe(running);
+  });
+
+  it.each([
+    ["succeeded", 2],
+    ["failed", 1],
+  ] as const)("leaves all services with one release when the job has %s", async (phase, release) => {
+    const withWorker = (number: number): string =>
+      blueprint(number).replace('["db"]', `["db"]\nenvironment = { RELEASE = "${number}" }`) +
+      serviceText(number, "", "0", "worker");
+    const site = await stopAndDeploy(withWorker);
+    await site.pass(900_000);
+    await site.order("StartApplication", "shop");
+    await site.pass(30_000);
+    await finish(site, phase);
+    await site.pass(60_000);
+    expect([site.running(), releaseOf(site, "db")]).toEqual([
+      `db ×1, web-r${release} ×4, worker-r${release} ×4`,
+      String(release),
+    ]);
   });
 
   it("comes first also when the services are started one by one", async () => {
@@ -137,10 +156,27 @@ describe("a stopped service that is released together with one that runs", () =>
     expect(site.running()).toBe(running);
   });
 
-  it("starts without waiting for the other", async () => {
+  it.each([
+    ["succeeded", "web-r2 ×4, worker-r2 ×4"],
+    ["failed", "web-r1 ×4, worker-r1 ×4"],
+  ] as const)("starts without waiting for the other, and follows it when the migration has %s", async (phase, running) => {
     const site = await stopAndDeploy();
     await site.order("StartService", "worker");
-    expect(site.running()).toContain("worker-r2 ×4");
+    await site.pass(60_000);
+    expect(site.running()).toBe("migrate ×1, web-r1 ×4, worker-r2 ×4");
+    expect(starts(site, "worker-r1")).toBe(4);
+    expect(JSON.stringify(site.routing("worker"))).toContain("worker-r2.0");
+    await finish(site, phase);
+    await site.pass(600_000);
+    expect(site.running()).toBe(running);
+  });
+
+  it("does not fail the release by starting slowly", async () => {
+    const site = await stopAndDeploy();
+    for (const node of ["a1", "a2"]) site.box(node).lacks = { process: "it is busy" };
+    await site.order("StartService", "worker");
+    await site.pass(60_000);
+    expect([site.running(), site.deployment("worker.2").state]).toEqual([expect.not.stringContaining("worker-r2 ×4"), "holding"]);
   });
 });
 
