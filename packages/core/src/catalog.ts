@@ -231,6 +231,7 @@ const entries = [
   ["VolumeOriginSet", { noun: "volume", times: [] }],
   ["VolumeGrowOrdered", { noun: "volume", times: [] }],
   ["VolumeKeptFor", { noun: "volume", times: [] }],
+  ["VolumeOwnerRenamed", { noun: "volume", times: [] }],
   ["VolumeNamed", { noun: "volume", times: [] }],
   ["VolumeMountsChanged", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],

@@ -250,6 +250,8 @@ export const featureTable = {
   readingBesideDrills: { level: 8, agents: true, title: "readings of a backup during its drill or verification" },
   dataOwners: { level: 8, agents: true, title: "backups and logs that are told apart by their application" },
   reusedNames: { level: 8, title: "charts and silences that do not pass to the next holder of a name" },
+  ownerNames: { level: 8, title: "records of renames that outlive an application" },
+  keptCopyConsent: { level: 8, title: "checks of the consent to delete kept copies" },
   lapsingRestores: { level: 8, title: "restores that end when a dead node returns" },
   reclaims: { level: 8, agents: true, title: "restores of data that a node has set aside" },
   databaseJournals: { level: 8, agents: true, title: "restores of a database with its journal files" },

@@ -27,6 +27,7 @@ import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { listReleaseControls } from "../release/route-ports.ts";
+import { mountedNamesakeRefusal } from "../../workloads/workload/restored-mounts.ts";
 import { splitRefusal } from "./split-restore.ts";
 import { listPreflightKeys, listRouteOptions } from "../routing/features.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
@@ -83,7 +84,10 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   // A deployment does not show in the service's row. With one under way, `restore` is asked even if the row is as in the backup.
   isChanging: (world, id) => findDeploymentUnderWay(world, id) !== undefined,
   check: (before, after, changed) =>
-    namesakeRefusal(after, changed) ?? splitRefusal(before, after, changed) ?? stagedAllowRefusal(before, after, changed),
+    namesakeRefusal(after, changed) ??
+    splitRefusal(before, after, changed) ??
+    stagedAllowRefusal(before, after, changed) ??
+    mountsRefusal(before, after, changed),
   restore: restoreWithStops,
 };
 
@@ -93,6 +97,17 @@ function stagedAllowRefusal(before: World, after: World, changed: ReadonlySet<st
     const row = after.get(services, id)?.row;
     const refusal = allowRefusal(before, id, (row?.restored ?? row?.stable)?.routes ?? []);
     if (refusal !== undefined) return refusal;
+  }
+  return null;
+}
+
+function mountsRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
+  for (const id of changed) {
+    const row = after.get(services, id)?.row;
+    if (row === undefined || row.removing) continue;
+    const release = row.restored ?? row.stable;
+    const refusal = release && mountedNamesakeRefusal(before, after, row.application, release.spec);
+    if (refusal !== null) return refusal;
   }
   return null;
 }

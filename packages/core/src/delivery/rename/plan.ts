@@ -3,10 +3,11 @@
  * jobs, and the volumes that are kept for the application. No template changes, so no instance is replaced.
  */
 import * as Schema from "effect/Schema";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumeKeptFor } from "../../storage/volume/events.ts";
+import { VolumeKeptFor, VolumeOwnerRenamed } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
 import { WorkloadRenamed } from "../../workloads/workload/events.ts";
@@ -53,7 +54,18 @@ export function renameApplication(world: World, application: Application, to: st
     row.tenant === application.tenant ? ServiceLifetimeSet.of(id, { lifetime: null }) : [],
   );
   const grant = moveGrant(world, application.name, application.tenant, to);
-  return { events: [...events, ...ended, ...grant], renamed: [{ from: application.name, to }] };
+  const records = recordOnVolumes(world, application, to);
+  return { events: [...events, ...ended, ...grant, ...records], renamed: [{ from: application.name, to }] };
+}
+
+function recordOnVolumes(world: World, application: Application, to: string): readonly DomainEvent[] {
+  if (!supports(world, "ownerNames")) return [];
+  const inUse = scopedNamesIn(world, application.name)
+    .flatMap(({ id }) => world.by(volumes, "workload", id))
+    .filter(({ row }) => row.keptFor === undefined && row.tenant === application.tenant);
+  return [...inUse, ...keptVolumes(world, application)].map(({ id }) =>
+    VolumeOwnerRenamed.of(id, { from: application.name, to }),
+  );
 }
 
 /** Of a service or a job, also one that has been removed and whose volumes are kept. */

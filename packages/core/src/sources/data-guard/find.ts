@@ -20,7 +20,7 @@ import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
-import { adviseRename, findRenamedOwners } from "./renames.ts";
+import { adviseRename, findRenamedOwners, undoesRename } from "./renames.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
 
 export interface Change {
@@ -89,7 +89,8 @@ export function findStakesOfEvents(
   if (relevant.length === 0) return noStakes;
   const after = new DraftWorld(world, registry, context, tables);
   after.apply(relevant);
-  return findStakes({ before: world, after, touched: touchedBy(registry, relevant), undeclared });
+  const stakes = findStakes({ before: world, after, touched: touchedBy(registry, relevant), undeclared });
+  return { ...stakes, volumes: stakes.volumes.filter((stake) => !undoesRename(world, relevant, stake)) };
 }
 
 export const touchedBy = (registry: Registry, events: readonly DomainEvent[]): Change["touched"] =>

@@ -21,6 +21,7 @@ import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { RecoverWorkload } from "../../workloads/workload/commands.ts";
 import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
+import { renameRestoredRecords } from "./renames.ts";
 import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 
@@ -35,7 +36,11 @@ export function guardData({ world, command, context, decision, registry }: Propo
   if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
   const stakes = findStakesOfCommand(registry, world, command, events, context);
   const refusal = consentRefusal(stakes, (command as Consent).confirmVolumes);
-  return refusal ?? { ...decision, events: [...decision.events, ...endRecords(world, command, stakes)] };
+  if (refusal !== null) return refusal;
+  const records = [...endRecords(world, command, stakes), ...renameRestoredRecords(world, events)];
+  // A restore may have recorded the new owner already. Ending that record would take the name from an application's volume.
+  const recorded = new Set(events.filter(({ type }) => type === VolumeKeptFor.type).map(({ id }) => id));
+  return { ...decision, events: [...decision.events, ...records.filter(({ id }) => !recorded.has(id))] };
 }
 
 export function findStakesOfCommand(

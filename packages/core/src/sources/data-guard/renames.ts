@@ -1,11 +1,16 @@
 /** Renames as the list of stakes sees them: those that a change makes, and those that it seems to have forgotten to state. */
+import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
 import { applicationOwner } from "../../storage/consent/volume.ts";
+import { VolumeKeptFor } from "../../storage/volume/events.ts";
+import { listApplicationNames } from "../../workloads/names/application-names.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { fullNameOf, scopedNameOf, shortNameOf } from "../../workloads/names/names.ts";
+import { fullNameOf, scopedNameOf, shortNameField, shortNameOf } from "../../workloads/names/names.ts";
+import { keptNameOf } from "../../workloads/names/kept.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
 import { applicationVolumeIds } from "../../workloads/spec/storage.ts";
+import { ServiceRestored } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { isRenameBetween } from "../../delivery/rename/former-names.ts";
 
@@ -19,6 +24,40 @@ export function findRenamedOwners(before: World, after: World, touched: readonly
       return [[applicationOwner(old.row.application), applicationOwner(next.row.application)] as const];
     }),
   );
+}
+
+/** Whether a restore undoes a rename that only the volumes remember. A deployment under a former name may be a stranger's. */
+export function undoesRename(world: World, events: readonly DomainEvent[], { volume, newOwner }: VolumeAtStake): boolean {
+  if (newOwner === undefined) return false;
+  const stored = world.get(volumes, volume);
+  const present = stored && findApplication(world, stored);
+  const restored = listRestoredServices(events).find(({ application }) => applicationOwner(application) === newOwner);
+  return present !== undefined && restored !== undefined && wasCalled(world, present, restored.application);
+}
+
+/** A service that was once removed has its application's name on its volumes. A backup from before that has no such record to restore. */
+export function renameRestoredRecords(world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  return listRestoredServices(events).flatMap(({ id, application, shortName = id }) =>
+    world
+      .by(volumes, "workload", id)
+      .filter(({ row }) => row.shortName === undefined && row.keptFor !== undefined && wasCalled(world, row.keptFor, application))
+      .map((volume) => VolumeKeptFor.of(volume.id, { application, ...shortNameField(id, shortName) })),
+  );
+}
+
+function findApplication(world: World, volume: Volume): string | undefined {
+  const writer = writerOf(volume);
+  return volume.row.keptFor ?? (scopedNameOf(world, writer) ?? keptNameOf(world, writer))?.application;
+}
+
+const listRestoredServices = (events: readonly DomainEvent[]) =>
+  events.filter((event): event is typeof ServiceRestored.Type => event.type === ServiceRestored.type);
+
+function wasCalled(world: World, application: string, otherName: string): boolean {
+  if (application === otherName) return false;
+  const hasBoth = ({ row: { ownerNames = [] } }: Volume): boolean =>
+    ownerNames.includes(application) && ownerNames.includes(otherName);
+  return listApplicationNames(world, application).includes(otherName) || world.by(volumes, "keptFor", application).some(hasBoth);
 }
 
 /** For a service or job `id` that starts empty while another has the volume `insteadOf`: how its file would keep the data. */

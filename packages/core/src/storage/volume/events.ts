@@ -1,6 +1,7 @@
 /** The events of volumes (docs/internals/storage/volumes.md). */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, VolumeStorage } from "../../workloads/spec/spec.ts";
 import { snapshotNamePattern } from "../job/limits.ts";
@@ -141,6 +142,14 @@ export const VolumeKeptFor = defineEvent({
   fields: { application: Schema.NullOr(Name), shortName: Schema.optionalKey(Name) },
 });
 
+/** Its application gets another name. The services know that too, but only until they are removed. */
+export const VolumeOwnerRenamed = defineEvent({
+  v: 1,
+  level: levelFor("ownerNames"),
+  type: "VolumeOwnerRenamed",
+  fields: { from: Name, to: Name },
+});
+
 /** It is this application's volume of that name, whichever services mount it. `VolumeKeptFor` with null ends that. */
 export const VolumeNamed = defineEvent({ v: 1, level: 7, type: "VolumeNamed", fields: { application: Name, shortName: Name } });
 /** The nodes that may have users of an application's volume on shared storage. */
@@ -193,6 +202,7 @@ export const volumeEvents = [
   VolumeOriginSet,
   VolumeGrowOrdered,
   VolumeKeptFor,
+  VolumeOwnerRenamed,
   VolumeNamed,
   VolumeMountsChanged,
   ...drbdEvents,

@@ -24,7 +24,7 @@ import {
   VolumeUsed,
 } from "./events.ts";
 import { explainKeptProfile } from "./kept-profile.ts";
-import { unbound, unreplicated } from "./state.ts";
+import { findNamesake, unbound, unreplicated } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
@@ -81,8 +81,10 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     if (requestedNode !== undefined) return levelFor("standaloneVolumes");
     return driver === "qcow2" ? levelFor("volumeSettings") : levelFor("volumes");
   },
-  restore: (id, now, wanted) => {
+  restore: (id, now, wanted, world) => {
     if (now !== undefined) return restoreNames(id, now, wanted) ?? "a restore never deletes or moves a volume";
+    const namesake = world !== undefined && Schema.is(Desired)(wanted) ? findNamesake(world, id, wanted) : undefined;
+    if (namesake !== undefined) return `it was deleted, and ${namesake} has its name now`;
     return decoded(
       Desired,
       wanted,

@@ -12,6 +12,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly keptFor?: string;
   /** The name that the service had there, if that was not its id. */
   readonly keptAs?: string;
+  /** The names between which one application was renamed while it had the volume. */
+  readonly ownerNames?: readonly string[];
   /** Only of an application's volume: its name there, and the log index at which it got that. */
   readonly shortName?: string;
   readonly named?: number;

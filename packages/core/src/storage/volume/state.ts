@@ -176,6 +176,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return { ...row, workload: event.workload };
     case "VolumeKeptFor":
       return withKeptFor(row, event.application, event.shortName);
+    case "VolumeOwnerRenamed":
+      return withOwnerNames(row, event.from, event.to);
     case "VolumeNamed":
       return { ...row, keptFor: event.application, shortName: event.shortName, named: index };
     case "VolumeMountsChanged":
@@ -205,6 +207,14 @@ const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: numb
 function withKeptFor({ keptAs: _keptAs, ...row }: VolumeRow, application: string | null, keptAs: string | undefined): VolumeRow {
   const { keptFor: _keptFor, shortName: _shortName, named: _named, mountedOn: _mountedOn, ...released } = row;
   return application === null ? released : { ...row, keptFor: application, ...(keptAs !== undefined && { keptAs }) };
+}
+
+const ownerNamesMax = 9;
+
+function withOwnerNames(row: VolumeRow, from: string, to: string): VolumeRow {
+  // A list without the present name is that of an earlier owner.
+  const earlier = row.ownerNames?.includes(from) === true ? row.ownerNames.filter((name) => name !== from && name !== to) : [];
+  return { ...row, ownerNames: [...earlier, from, to].slice(-ownerNamesMax) };
 }
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");
@@ -307,4 +317,13 @@ function withReportedLeftovers(row: VolumeRow, node: string, folders: readonly s
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
   const others = leftovers.filter((each) => each.node !== node);
   return folders?.length === 0 ? others : [...others, { node, folders }].slice(-leftoversMax);
+}
+
+type Names = Pick<VolumeRow, "keptFor" | "shortName" | "tenant">;
+
+/** The id of another volume with these names. */
+export function findNamesake(world: World, id: string, { keptFor, shortName, tenant }: Names): string | undefined {
+  if (shortName === undefined) return undefined;
+  const others = world.by(volumes, "shortName", shortName).filter((other) => other.id !== id && other.row.wanted === "kept");
+  return others.find(({ row }) => row.keptFor === keptFor && row.tenant === tenant)?.id;
 }

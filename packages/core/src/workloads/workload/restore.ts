@@ -20,6 +20,7 @@ import {
   StoppedSlots,
   WorkloadSlotsStopped,
 } from "./events.ts";
+import { mountedNamesakeRefusal } from "./restored-mounts.ts";
 import { workloads, type WorkloadRow } from "./state.ts";
 import { isRemoved } from "./transitions.ts";
 
@@ -57,8 +58,18 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
         specFaults(desired.spec)[0]?.message ?? [...eventsTo(id, now, desired), ...restoreStops(id, now, desired)],
     );
   },
-  check: strayJobRefusal,
+  check: (before, after, changed) => strayJobRefusal(before, after, changed) ?? jobMountsRefusal(before, after, changed),
 };
+
+function jobMountsRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
+  for (const id of changed) {
+    const job = after.get(workloads, id)?.row;
+    if (job?.spec.application === undefined || isRemoved(job.wanted)) continue;
+    const refusal = mountedNamesakeRefusal(before, after, job.spec.application, job.spec);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
 
 /** A job that is restored alone, from before its application's rename, would belong to an application that no longer exists. */
 function strayJobRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {

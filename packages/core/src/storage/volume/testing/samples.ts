@@ -27,6 +27,7 @@ export const samples = [
   events.VolumeRestored.of(id, { node: "a1" }),
   events.VolumeDeletionOrdered.of(id, {}),
   events.VolumeKeptFor.of(id, { application: "shop" }),
+  events.VolumeOwnerRenamed.of(id, { from: "store", to: "shop" }),
   events.VolumeNamed.of(id, { application: "shop", shortName: "data" }),
   events.VolumeMountsChanged.of(id, { nodes: ["a1", "a2"] }),
   events.VolumeDeleted.of(id, {}),
