@@ -19,13 +19,14 @@ async function removeInScript(phase: string, contact: string, confirmed: readonl
   } as unknown as Api;
   const printed: string[] = [];
   const script = { err: (text: string) => printed.push(text), inIsTerminal: false } as unknown as Shell;
-  const companions = await confirmCompanions(api, script, "db.0.data", { migration: "first", node: "n1" }, confirmed);
-  return { companions, printed };
+  const consent = await confirmCompanions(api, script, "db.0.data", { migration: "first", node: "n1" }, confirmed);
+  return { ...consent, printed };
 }
 
 it("a script is warned of each spare copy that goes too", async () => {
   expect(await removeInScript("verified", "reachable")).toEqual({
     companions: ["db.0.wal"],
+    agreed: ["db.0.data"],
     printed: ["warning: the copy of db.0.wal goes too, because these volumes moved together\n"],
   });
 });
@@ -37,6 +38,7 @@ it.each([
   await expect(removeInScript(phase, contact)).rejects.toMatchObject({
     hint: expect.stringContaining("--confirm-volume db.0.wal"),
   });
-  const { printed } = await removeInScript(phase, contact, ["db.0.wal"]);
+  const { printed, agreed } = await removeInScript(phase, contact, ["db.0.wal"]);
+  expect(agreed).toEqual(["db.0.data", "db.0.wal"]);
   expect(printed.at(-1)).toContain(`the last good copy of db.0.wal: ${doubt}`);
 });

@@ -16,14 +16,14 @@ import { warn } from "../../workloads/workload/warnings.ts";
 
 type KeptCopy = Pick<NonNullable<VolumeShown["spareCopy"]>, "migration" | "node">;
 
-/** Returns the ids of the other volumes whose copies go with that of `id`. */
+/** Returns the ids of the other volumes whose copies go with that of `id`, and of all that the person has agreed to give up. */
 export async function confirmCompanions(
   api: Api,
   shell: Shell,
   id: string,
   { migration, node }: KeptCopy,
   confirmed: readonly string[],
-): Promise<readonly string[]> {
+): Promise<{ companions: readonly string[]; agreed: readonly string[] }> {
   const { items } = await allItems(api, volumesRoute, {});
   const companions = items.filter((other) => other.id !== id && other.spareCopy?.migration === migration);
   const volumes: VolumeAtStake[] = [];
@@ -45,8 +45,8 @@ export async function confirmCompanions(
       owner: null,
     });
   }
-  await askForConsent(shell, { volumes, serving: [] }, confirmed, () => []);
-  return companions.map((companion) => companion.id);
+  const { confirmVolumes = [] } = await askForConsent(shell, { volumes, serving: [] }, confirmed, () => []);
+  return { companions: companions.map((companion) => companion.id), agreed: [id, ...confirmVolumes] };
 }
 
 /** Why the volume's present data may be damaged or lost, or null. */

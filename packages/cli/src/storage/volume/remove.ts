@@ -1,5 +1,6 @@
 import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -59,9 +60,10 @@ const removeKeptCopy: Run = (call, shell) =>
     if (spareCopy === undefined)
       throw new Failure(exit.notFound, `no node keeps a copy of ${id}`, `see: aether volume show ${id}`);
     const { migration, node } = spareCopy;
-    const companions = await confirmCompanions(api, shell, id, spareCopy, confirmedVolumes(call));
+    const { companions, agreed } = await confirmCompanions(api, shell, id, spareCopy, confirmedVolumes(call));
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
-    const { index } = await clientOf(api).volumeMigrations.discardSource(migration, once());
+    const query = (await clusterSupports(api, "keptCopyConsent")) ? { confirmVolumes: agreed.join() } : {};
+    const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
     const hint = `the order stands; see: aether node show ${node}`;
     if (deleted)
       await waitFor(

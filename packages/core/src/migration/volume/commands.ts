@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, NodeName, text } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/consent/commands.ts";
 import { Selection } from "../../workloads/auction/commands.ts";
 import { VolumeStorage } from "../../workloads/spec/spec.ts";
 import { Bandwidth, KeepMs, Receipt } from "./events.ts";
@@ -48,4 +49,4 @@ export const ReportVolumeMigration = defineCommand({
 export const ReviewVolumeMigration = defineCommand({ type: "ReviewVolumeMigration", roles: ["member"], id, fields: {} });
 
 /** Deletes the copy that the source has kept, before its time or after a failed verification. */
-export const DiscardVolumeSource = defineCommand({ type: "DiscardVolumeSource", roles: ["operator"], id, fields: {} });
+export const DiscardVolumeSource = defineCommand({ type: "DiscardVolumeSource", roles: ["operator"], id, fields: consentFields });

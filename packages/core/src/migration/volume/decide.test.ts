@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { AgentRevoked } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { buildBidRequest } from "../../storage/backup/dispatch.ts";
@@ -239,6 +240,23 @@ describe("a volume's migration", () => {
     bench.try({ type: "DiscardVolumeSource", id });
     expect(bench.move?.phase).toBe("discarding");
   });
+
+  it.for(["disputed", "revoked", "intact"])(
+    "asks for the name of each kept copy that may be the last: the target is %s",
+    (target) => {
+      const bench = new Bench();
+      bench.redeclare({ volumes: [localVolume, { ...localVolume, name: "wal", path: "/wal" }] });
+      bench.bind("db.0.wal", "a1");
+      bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
+      bench.seal({ to: "a2", cold: true });
+      if (target === "disputed") bench.sendReceipt("target", { state: "verified", digest: other });
+      else bench.verify();
+      if (target === "revoked") bench.apply([AgentRevoked.of("a2", { reason: "its disk has died" })]);
+      const discard = (...confirmVolumes: string[]) => bench.rejectionOf({ type: "DiscardVolumeSource", id, confirmVolumes });
+      expect(discard(volume)).toMatch(target === "intact" ? /^$/ : /--confirm-volume db\.0\.wal /);
+      expect([discard(volume, "db.0.wal"), bench.move?.phase]).toEqual(["", "discarding"]);
+    },
+  );
 
   it.for([
     ["adopted", "committed", "a2"],

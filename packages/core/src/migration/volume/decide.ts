@@ -18,7 +18,7 @@
  * - The source's copy is deleted only after the full verification and its time, on a person's order, or with the volume.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { isInherited } from "../../cluster/cluster/state.ts";
+import { isInherited, supports } from "../../cluster/cluster/state.ts";
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -91,14 +91,33 @@ function decideReview(world: World, { id }: typeof commands.ReviewVolumeMigratio
 }
 
 /** A person has the source's copy deleted: before its time, or after a full verification that has failed. */
-function decideDiscard(world: World, { id }: typeof commands.DiscardVolumeSource.Type): Decision {
+function decideDiscard(world: World, { id, confirmVolumes = [] }: typeof commands.DiscardVolumeSource.Type): Decision {
   const row = world.get(volumeMigrations, id)?.row;
   if (row === undefined || row.commit === null)
     return reject("not_found", `no migration ${id} keeps a copy`, "see: aether volume list");
   if (row.phase === "committed")
     return reject("conflict", `the verification of migration ${id} has not ended`, `see: aether operation show ${id}`);
   if (row.phase === "discarding") return nothing;
-  return { events: [events.VolumeMigrationDiscardOrdered.of(id, {})] };
+  // The order names only the migration. A person who means one of its volumes may not know of the others.
+  const needsConsent = row.volumes.length > 1 && !row.source.isReleased && supports(world, "keptCopyConsent");
+  const unconfirmed = needsConsent ? listInDoubt(world, row).filter((volume) => !confirmVolumes.includes(volume)) : [];
+  if (unconfirmed.length === 0) return { events: [events.VolumeMigrationDiscardOrdered.of(id, {})] };
+  return reject(
+    "conflict",
+    `${row.source.node} may have the last good copy of ${unconfirmed.join(" and ")}`,
+    `to delete it all the same, add --confirm-volume ${unconfirmed.join()} (in the API: confirmVolumes)`,
+  );
+}
+
+/** The volumes whose kept copy may be the last good one: the verification has failed, their node is away, or another host has its name. */
+function listInDoubt(world: World, row: VolumeMigrationRow): readonly string[] {
+  return row.volumes.flatMap(({ id }) => {
+    const volume = world.get(volumes, id)?.row;
+    if (volume?.wanted !== "kept") return [];
+    const expectedHost = volume.node === row.target.node ? row.target.incarnation : undefined;
+    const isReachable = isShared(volume.driver) || isResponding(world, volume.node, expectedHost);
+    return row.phase === "disputed" || !isReachable ? id : [];
+  });
 }
 
 /** The events of the migration's next step. With none, it waits. */
@@ -254,12 +273,7 @@ function shouldDiscardSource(world: World, row: VolumeMigrationRow, now: number)
   if (row.source.isReleased && row.phase !== "committed") return true;
   // Only a verified migration has a time for this. A disputed one keeps the copy until a person removes it.
   const discardAt = keptUntil(row);
-  if (discardAt === null || now < discardAt) return false;
-  // While a local volume's node is away, or another host has the target's name, the kept copy may be the last one.
-  return wantedVolumes.every(({ node, driver }) => {
-    const expectedHost = node === row.target.node ? row.target.incarnation : undefined;
-    return isShared(driver) || isResponding(world, node, expectedHost);
-  });
+  return discardAt !== null && now >= discardAt && listInDoubt(world, row).length === 0;
 }
 
 /**

@@ -3,6 +3,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
+import { consentTo } from "../../storage/consent/commands.ts";
 import { DiscardVolumeSource, MigrateVolume, MoveRequest } from "./commands.ts";
 import { Move, Progress } from "./events.ts";
 import { keepsImage, moveModes, movePhases } from "./protocol.ts";
@@ -126,9 +127,13 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
     path: "/v1/volume-migrations/{id}/source",
     roles: ["operator"],
     summary: "Delete the copy that the source of a migration has kept",
+    description:
+      "If several volumes have moved, `confirmVolumes` must have the id of each whose copy may be the last good one, separated by commas.",
     params,
+    query: { confirmVolumes: Schema.optionalKey(Text) },
     success: Written,
-    command: (_world, request) => DiscardVolumeSource.unparsed(request.params.id, {}),
+    command: (_world, request) =>
+      DiscardVolumeSource.unparsed(request.params.id, { ...consentTo(request.query.confirmVolumes?.split(",") ?? []) }),
   }),
 });
 

@@ -82,7 +82,8 @@ export class Migrations {
       });
       // A source whose target has gone keeps its copy until a person has looked.
       for (const { id, row } of this.#scene.rows.by(volumeMigrations, "is", "unreleased"))
-        if (row.phase === "disputed" || row.phase === "verified") cluster.order(DiscardVolumeSource.of(id, {}));
+        if (row.phase === "disputed" || row.phase === "verified")
+          cluster.order(DiscardVolumeSource.of(id, { confirmVolumes: row.volumes.map((volume) => volume.id) }));
       for (const order of orders) cluster.order(order);
       return [...orders.map(({ type, id }) => `${type} ${id}`), ...this.#rules.unsettled()];
     });
