@@ -82,7 +82,11 @@ export async function removeGitSources({ site, aether }: Scene): Promise<void> {
   for (const { name } of sources) await aether(`git remove ${name} --yes`);
 }
 
-export async function migrate(scene: Scene, isChosen: (volume: Volume) => boolean): Promise<void> {
+export async function migrate(
+  scene: Scene,
+  isChosen: (volume: Volume) => boolean,
+  to: "any" | "emptiest" = "any",
+): Promise<void> {
   const { nodes, model, aether } = scene;
   const volumes = await nodes.listVolumes();
   const volume = volumes.find(isChosen);
@@ -92,7 +96,11 @@ export async function migrate(scene: Scene, isChosen: (volume: Volume) => boolea
     volumes.filter(({ node }) => node === volume.node),
   );
   const targets = nodes.present.filter((name) => name !== volume.node && !volume.leftovers.some(({ node }) => node === name));
-  await aether(`volume migrate ${volume.fullName} --to ${targets[model.period % targets.length]} --yes`);
+  const countVolumes = (name: string): number => volumes.filter(({ node }) => node === name).length;
+  const [emptiest] = targets.toSorted((one, other) => countVolumes(one) - countVolumes(other));
+  await aether(
+    `volume migrate ${volume.fullName} --to ${to === "any" ? targets[model.period % targets.length] : emptiest} --yes`,
+  );
 }
 
 export const findDatabaseNode = ({ nodes, before }: Scene): Promise<string> => nodes.findHome(volumeOf(before, "postgres"));
@@ -108,7 +116,8 @@ export async function shutDown(scene: Scene, name: string): Promise<void> {
   // Volumes that one instance mounts move together.
   for (const { id } of (await nodes.listVolumes()).filter(isThere)) {
     const isLeft = (volume: Volume): boolean => volume.id === id && isThere(volume);
-    if ((await nodes.listVolumes()).some(isLeft)) await migrate(scene, isLeft);
+    // With one target for all, the volumes would gather on one node, and each later shutdown would move them all.
+    if ((await nodes.listVolumes()).some(isLeft)) await migrate(scene, isLeft, "emptiest");
   }
   await removeKeptCopies(scene, name);
   await aether(`node drain ${name} --yes`);
