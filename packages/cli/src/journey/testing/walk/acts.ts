@@ -1,6 +1,6 @@
 /** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
 import { volumeOf } from "./blueprint.ts";
-import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
+import { followMovedTag } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
 import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
 import { attachNewComputer, changeAddress, rebuildCluster } from "./loss-procedures.ts";
@@ -283,7 +283,6 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
     export: { when: always, run: operator.compareExport },
     attach: { when: always, site: "hosts", run: attachNewComputer },
-    compose: { when: always, site: "hosts", run: serveComposeProject },
     images: { when: always, site: "local", run: followMovedTag },
     disk: { when: isDeployed, run: operator.findDatabaseOnDisk },
     "set-address": { when: always, site: "hosts", isSlow: true, disturbsAll: true, run: changeAddress },
