@@ -301,7 +301,10 @@ export const suites: readonly Suite[] = [
     cost: "core",
     image: "guest",
     short: 0.5,
-    process: ["packages/node/src/agent/workloads/runtime/guest.process.test.ts"],
+    process: [
+      "packages/node/src/agent/workloads/runtime/guest.process.test.ts",
+      "packages/node/src/daemon/softdog.process.test.ts",
+    ],
     covers: [
       "packages/node/src/agent/workloads/runtime",
       "packages/node/src/agent/delivery/addresses",

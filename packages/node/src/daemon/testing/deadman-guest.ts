@@ -1,5 +1,4 @@
 /** `npm run deadman-guest`: the deadman with podman and the kernel's softdog, in a guest that it may reset. */
-import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,10 +12,6 @@ const story = async (script: string): Promise<void> => void process.stdout.write
 try {
   await story("modprobe softdog; chmod -R a+rX /payload; node deadman-stories.mjs container /dev/watchdog0");
   await story("HOME=/home/user setpriv --reuid=1000 --regid=1000 --clear-groups node deadman-stories.mjs container off");
-  await story("node deadman-stories.mjs killed /dev/watchdog0");
-  const killedAt = performance.now();
-  await assert.rejects(guest.run("sleep 60"), /softdog: Initiating system reboot/);
-  process.stdout.write(`the watchdog has reset the guest after ${((performance.now() - killedAt) / 1_000).toFixed(1)} s\n`);
 } finally {
   await guest.close();
   rmSync(folder, { recursive: true });

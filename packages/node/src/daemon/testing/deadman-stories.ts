@@ -1,4 +1,4 @@
-/** Runs in the guest of deadman-guest.ts, and in that of the runtimes' test. */
+/** Runs in the guest of deadman-guest.ts, and in those of the watchdog's and the runtimes' tests. */
 import assert from "node:assert/strict";
 import { chmodSync, copyFileSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -34,13 +34,14 @@ async function until(holds: () => boolean): Promise<void> {
 
 assert.deepEqual(work.observe().watchdog, watchdog === "off" ? undefined : { timeoutMs: 15_000, virtual: true });
 assert.equal(state(), "inactive");
-copyFileSync("/payload/image.tar", join(dataDir, "cached"));
+if (story !== "killed") copyFileSync("/payload/image.tar", join(dataDir, "cached"));
 const script = "trap 'echo >/asked/it' USR1; echo ready; until [ -e /asked/end ]; do /bin/busybox sleep 1; done";
 const assignment = assignmentOf(
   {
     singleton: true,
     command: ["/bin/busybox", "sh", "-c", script],
     stop: { signal: "SIGUSR1", graceMs: 5_000 },
+    ...(story === "killed" && { failoverMs: 120_000 }),
     ...(story !== "killed" && {
       kind: "container",
       mounts: [{ source: asked, path: "/asked", readOnly: false }],
