@@ -10,6 +10,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "node/src/agent/bundles/components/releases.ts":
     "helm ends with 1 for every failure, also for a release that is missing or busy",
   "node/src/agent/storage/backup/": "restic before 0.17 ends with 1 for every failure",
+  "node/src/agent/workloads/runtime/container/cdi.ts": "the engines give a failure of CDI no status of its own",
 };
 
 const errorText = String.raw`(?:errorText\(\w+\)|String\(error\)|error\.message|[\w.]*\bstderr|errors?|err|failure)`;

@@ -29,6 +29,7 @@ import type { Call } from "@aether/node/internal/cluster/server/https-server";
 import type { LongAnswer } from "@aether/node/internal/cluster/server/lists";
 import { sendLongAnswer } from "@aether/node/internal/cluster/server/long-answer";
 import { machineLoginHandler, operatorHandlers } from "@aether/node/internal/identity/operator/handlers";
+import { scopeReachHandler } from "@aether/node/internal/sources/plan-handlers";
 import { openRouter } from "@aether/node/internal/cluster/server/router";
 
 type OlderCall = Omit<Call, "route" | "door"> & { readonly door: Omit<Call["door"], "path"> & { readonly path: string } };
@@ -83,7 +84,7 @@ export const upgradesGroup = (d: Aetherd, running: Running) => runningLayer("upg
 export const operatorsGroup = (authority: () => Promise<ClusterCa>, running: Running, callOf: CallOf) =>
   runningLayer(
     "operators",
-    [...provide(operatorHandlers, (o: BackupDeps) => ({ ...o, authority })), noMachineLogin],
+    [...provide(operatorHandlers, (o: BackupDeps) => ({ ...o, authority })), noMachineLogin, scopeReachHandler],
     running,
     callOf,
   );

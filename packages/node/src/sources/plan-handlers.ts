@@ -8,7 +8,7 @@ import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { previewStakes } from "@aether/core/internal/sources/apply/preview-stakes";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
-import { readPoint } from "../cluster/gateway/operations.ts";
+import { readPoint, type OperationDeps } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
 import type { WorldParts } from "../cluster/server/declared-handlers.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
@@ -19,6 +19,14 @@ import { listReach } from "@aether/core/internal/sources/scope/reach";
 import { warnOfNetwork } from "@aether/core/internal/sources/scope/network";
 
 export type PlanParts = WorldParts & AgentParts;
+
+export const scopeReachHandler: Handler<OperationDeps> = handle(operatorRoutes.routes.reach, async (d, { query }) => {
+  const at = await readPoint(d, "linearizable");
+  const scope = { applications: query.applications.split(",") };
+  return typeof at === "number"
+    ? { applications: listReach(registry, d.store.world, scope), warnings: warnOfNetwork(d.store.world) }
+    : at;
+});
 
 export const planHandlers: readonly Handler<PlanParts>[] = [
   handle(applyRoutes.routes.make, async (d, { payload, caller }) => {
@@ -33,13 +41,7 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? previewStakes(registry, d.store.world, payload, asOperator(d, caller)) : at;
   }),
-  handle(operatorRoutes.routes.reach, async (d, { query }) => {
-    const at = await readPoint(d, "linearizable");
-    const scope = { applications: query.applications.split(",") };
-    return typeof at === "number"
-      ? { applications: listReach(registry, d.store.world, scope), warnings: warnOfNetwork(d.store.world) }
-      : at;
-  }),
+  scopeReachHandler,
 ];
 
 /** So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway. */
