@@ -90,6 +90,10 @@ async function showStatus(api: Api, node: string, call: Invocation, shell: Shell
     throw new Failure(exit.failed, `${status.readBy} can read no fence device of ${node}`, `see: aether fence levels ${node}`);
 }
 
+const missingMachine = /has no machine \S+ any more/;
+/** One lookup proves no deletion, and the right step depends on the node's volumes. So the hint names no replacement. */
+const deletionHint = "the cluster confirms a deletion within a minute; then follow the first remedy of: aether health";
+
 async function setNodePower(api: Api, node: string, { action, boot }: Order, call: Invocation, shell: Shell): Promise<void> {
   const { state, contact } = (await orNull(readFence(api, node))) ?? {};
   const carried = contact === undefined ? 0 : (await readCarried(api, node)).instances.length;
@@ -112,7 +116,11 @@ async function setNodePower(api: Api, node: string, { action, boot }: Order, cal
     if (request.requested.index > index)
       throw new Failure(exit.failed, `${request.requested.by} has switched ${node} since`, hint);
     if (request.state === "failed")
-      throw new Failure(exit.failed, `power ${action} of ${node} failed: ${printable(request.evidence)}`, hint);
+      throw new Failure(
+        exit.failed,
+        `power ${action} of ${node} failed: ${printable(request.evidence)}`,
+        missingMachine.test(request.evidence) ? deletionHint : hint,
+      );
     if (request.state === "done") return { ready: request };
     return { waiting: request.level === null ? `reading the fence device of ${node}` : `${request.level} is switching ${node}` };
   };
