@@ -88,7 +88,7 @@ export const rentedSuites: readonly Suite[] = [
     about: "only the printed first remedies are followed from bad states, on own hosts and in a cloud",
     cost: "alone",
     image: "rented",
-    process: ["hosts", "cloud", "local"].map((place) => `packages/cli/src/journey/way-home-${place}.process.test.ts`),
+    process: ["hosts", "cloud"].map((place) => `packages/cli/src/journey/way-home-${place}.process.test.ts`),
     covers: ["packages/core/src/cluster/member", "packages/core/src/monitoring/health", "packages/cli/src/cluster/dead-node"],
   },
   {

@@ -1,25 +1,30 @@
 /** An operator who has read no runbook, and types only the first remedy that `aether health` prints. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { argumentsOf } from "@aether/core/internal/kernel/remedy";
-import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { expect, it } from "vitest";
+import { expect } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import type { Operator } from "../../testing/operator.ts";
-import type { ClusterView } from "../../base/members/members.ts";
-
-export interface VisitedCluster {
-  readonly operator: Operator;
-  visit(url: string): Promise<string>;
-}
+import { recoveryFileOf } from "./checklist.ts";
 
 /** A cluster of three members. The application `notes` has the row "/order", and a backup of it. */
-export interface Site extends VisitedCluster {
+export interface Site {
+  readonly operator: Operator;
+  /** A folder that all machines see, with its path on this computer and on theirs. */
+  readonly shared: { readonly here: string; readonly there: string };
+  /** A git server's folder, and the lines of `[backup]` that name the empty backup.git in it. The cluster does not use it yet. */
+  readonly remote: { readonly folder: string; readonly lines: string };
+  /** What the operator types for a remedy's HOST. */
+  readonly newHosts: readonly string[];
+  visit(url: string): Promise<string>;
   /** Takes the member down in a way that needs no new machine. */
   interrupt(node: string): Promise<void>;
-  /** Destroys the node's machine with its disk. */
-  destroy(node: string): Promise<void>;
-  /** Runs a line of shell on the node's machine. */
+  /** Destroys the nodes' machines with their disks. */
+  destroy(nodes: readonly string[]): Promise<void>;
+  /** Runs a line of shell on the node's machine, in the root of its disk. */
   shell(node: string, line: string): Promise<string>;
+  restartMembers(nodes: readonly string[]): Promise<void>;
+  /** Lets the node install the Debian packages in this folder of its machine. */
+  addPackageSource(node: string, folder: string): Promise<void>;
 }
 
 const pollMs = 2_000;
@@ -27,68 +32,8 @@ const pollMs = 2_000;
 const patienceMs = 90_000;
 export const patiently = { timeout: patienceMs, interval: pollMs };
 
-export function itLeadsHome(siteOf: () => Site): void {
-  const nodeWithData = async () => (await siteOf().operator.json<VolumeShown>("volume", "show", "notes/web.0.data")).node;
-  const printed = async (...words: string[]) => (await siteOf().operator.run(...words)).stdout;
-  const nodeBeside = (node: string): string => (node === "n3" ? "n2" : "n3");
-
-  it("from a member that is down", async () => {
-    await siteOf().interrupt(nodeBeside(await nodeWithData()));
-    expect(await followFirstRemedies(siteOf())).toMatch(/^aether (cluster start|node power n\d on)$/);
-  });
-
-  it("from the death of the machine that has the data", async () => {
-    const node = await nodeWithData();
-    await siteOf().destroy(node);
-    // The operator begins when the alert arrives.
-    await expect.poll(() => printed("health"), patiently).toContain("the only copy");
-    expect(await followFirstRemedies(siteOf())).toMatch(new RegExp(`^aether node recover ${node}`));
-    await expect.poll(() => printed("cluster", "status"), patiently).toContain("3 of 3 voters answer");
-  });
-
-  it("from the loss of the quorum and of the data", async () => {
-    const node = await nodeWithData();
-    for (const lost of [node, nodeBeside(node)]) await siteOf().destroy(lost);
-    expect(await followFirstRemedies(siteOf())).toMatch(/^aether cluster recover/);
-  });
-
-  it("from a wrong change that has closed every entrance", async () => {
-    const { operator } = siteOf();
-    const { entrances } = await operator.json<{ entrances: { node: string }[] }>("ingress", "list");
-    for (const { node } of entrances) await operator.succeed("ingress", "close", node, "--detach");
-    expect(await followFirstRemedies(siteOf())).toMatch(/^aether ingress open/);
-  });
-}
-
-/** It needs all three members, so it comes before {@link itLeadsHome}. */
-export function itRepairsBackups(siteOf: () => Site): void {
-  it.each(["follower", "leader"])("from damaged backups on a %s, with their history", (role) => repairBackups(siteOf(), role));
-}
-
-async function repairBackups(site: Site, role: string): Promise<void> {
-  const { operator } = site;
-  const { members } = await operator.json<ClusterView>("cluster", "status");
-  const { name, address } = members.find((member) => member.role === role) ?? expect.unreachable(role);
-  const there = ["--endpoint", String(address)];
-  const { commit } = await operator.json<{ commit: string }>("backup", "create", ...there);
-  const { path } = (await operator.json<{ repository: { path: string } }>("backup", "list", ...there)).repository;
-  await site.shell(name, `truncate --size=-1 ${path}/objects/pack/*.pack`);
-  // Without a reader, the member would notice it within a day.
-  await operator.run("backup", "verify", ...there);
-  const health = async () => (await operator.run("health")).stdout;
-  await expect.poll(health, patiently).toContain(`member ${name} in ${path} are damaged`);
-  expect.soft((await operator.run("backup", "list")).stderr).toContain("damaged");
-  const remedy = /rename that folder.*/.exec(await health())?.[0] ?? "";
-  await site.shell(name, `mv ${path} ${path}.damaged-${role}`);
-  await followHint(operator, remedy);
-  await expect.poll(() => site.shell(name, `ls ${path}/objects/pack`), patiently).toContain(".idx");
-  await expect.poll(health, patiently).not.toContain("damaged");
-  await operator.succeed("backup", "verify", commit, ...there);
-  expect(await isServed(site)).toBe(true);
-}
-
-/** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. `file` fills in a remedy's FILE. */
-export async function followFirstRemedies(site: VisitedCluster, file = site.operator.file): Promise<string> {
+/** Until a visitor gets the data and no remedy is left. Returns the commands, one on each line. */
+export async function followFirstRemedies(site: Site): Promise<string> {
   const followed: string[] = [];
   let previous: string | undefined;
   for (let lastStepAt = performance.now(); ; await sleep(pollMs)) {
@@ -100,19 +45,30 @@ export async function followFirstRemedies(site: VisitedCluster, file = site.oper
     const isSteady = remedy === previous;
     previous = remedy;
     if (remedy === undefined || !isSteady || followed.includes(remedy)) continue;
-
-    expect(remedy).not.toMatch(/--confirm-volume|--force|--empty| remove /);
-    const words = argumentsOf(remedy).map((word) => (word === "FILE" ? file : word));
-    const { code, stdout, stderr } = await site.operator.run(...words.slice(1), "--yes");
-    const transcript = `${health}\n$ ${remedy}\n${stderr}${stdout}`;
-    expect(code, transcript).toBe(exit.done);
-    followed.push(remedy);
+    followed.push(...(await followRemedy(site, remedy, health)));
     lastStepAt = performance.now();
   }
 }
 
+/** Returns the commands that it has typed. `printed` is the text that has named the remedy. */
+async function followRemedy(site: Site, remedy: string, printed: string): Promise<readonly string[]> {
+  expect(remedy).not.toMatch(/--confirm-volume|--force|--empty| remove /);
+  const { operator, newHosts } = site;
+  const file = remedy.startsWith("aether cluster rebuild") ? recoveryFileOf(operator) : operator.file;
+  const filled = remedy.replace("FILE", file).replace("HOST", newHosts.join(" --host "));
+  const { code, stdout, stderr } = await operator.run(...argumentsOf(filled).slice(1), "--yes");
+  const transcript = `${printed}\n$ ${remedy}\n${stderr}${stdout}`;
+  // Only the attempt to start a member shows that its host is silent too.
+  if (remedy === "aether cluster start" && code === exit.notReady && findCommand(stderr) !== remedy)
+    return [remedy, ...(await followRemedy(site, findCommand(stderr), transcript))];
+  // In the first minute a deleted cloud machine looks like one that is off.
+  if (remedy.startsWith("aether node power") && stderr.includes("first remedy of: aether health")) return [remedy];
+  expect(code, transcript).toBe(exit.done);
+  return [remedy];
+}
+
 /** A command that only shows something changes nothing, as for the load of the computer that runs this test. */
-export function findFirstRemedy(health: string): string | undefined {
+function findFirstRemedy(health: string): string | undefined {
   const findings = health.split(/^(?=\S)/m);
   const firstRemedies = findings.flatMap((finding) => /^ +.*: aether .*$/m.exec(finding)?.[0] ?? []);
   return firstRemedies.find((line) => !/ to see |aether \w+ (?:list|status)$/.test(line))?.replace(/^.*: (?=aether )/, "");
@@ -120,13 +76,15 @@ export function findFirstRemedy(health: string): string | undefined {
 
 /** Types the first command that ends a line of this hint, and returns it. */
 export async function followHint(operator: Operator, hint: string): Promise<string> {
-  const command = /: (aether .*)$/m.exec(hint)?.[1] ?? expect.unreachable(hint);
+  const command = findCommand(hint);
   await operator.succeed(...argumentsOf(command).slice(1), "--yes");
   return command;
 }
 
-export async function isServed(site: VisitedCluster): Promise<boolean> {
+export async function isServed(site: Site): Promise<boolean> {
   const urls = (await site.operator.run("ingress", "list")).stdout.match(/http:\S+/g) ?? [];
   const answers = await Promise.all(urls.map((url) => site.visit(url).catch(() => "")));
   return answers.includes("rows: /order");
 }
+
+const findCommand = (hint: string): string => /: (aether .*)$/m.exec(hint)?.[1] ?? expect.unreachable(hint);

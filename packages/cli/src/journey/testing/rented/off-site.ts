@@ -8,12 +8,12 @@ import { registryAddress } from "./registry.ts";
 import type { RentedServers } from "./servers.ts";
 
 /** Every machine of the lab mounts this folder. The operator's commands do so in a namespace of their own. */
-const fileServer = "/srv/lab";
+export const fileServer = "/srv/lab";
 const mountScript = `mount -t tmpfs none /srv && mkdir ${fileServer} && mount --bind "$0" ${fileServer} && exec "$@"`;
 const gitToken = "t0ken";
 
 /** The git server refuses forced pushes, as one with a protected branch does. */
-export async function openOffSite({ lab }: RentedServers): Promise<OffSite> {
+export async function openOffSite({ lab }: Pick<RentedServers, "lab">): Promise<OffSite> {
   lab.wrap("operator-node", ["sh", "-c", mountScript, join(lab.folder, "shared"), process.execPath]);
   makeQuickRepository(join(lab.folder, "shared/volumes"), repositoryPassword);
   await lab.sh(
