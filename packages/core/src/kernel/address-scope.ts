@@ -3,7 +3,7 @@ import { isLoopback, parseAddress } from "./address.ts";
 import { isInSubnet, parseIp, parseSubnet } from "./ip.ts";
 
 /** RFC 1918, RFC 6598 and RFC 4193. */
-export const privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"];
+const privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"];
 const privateSubnets = privateRanges.flatMap((text) => parseSubnet(text) ?? []);
 
 export function isPrivate(host: string): boolean {

@@ -2,14 +2,14 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
-import { evaluateCandidate, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
+import { evaluateCandidate, isUnconfirmed, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
 import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
 import type { World } from "../../kernel/world.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
-import type { Traffic } from "../routing/traffic-shape.ts";
+import type { BothSides } from "../routing/release-probe.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -20,11 +20,11 @@ export const verdictRules = [
     const noted = supports(world, "unansweredRequests") ? readings : readings.map(withoutUnanswered);
     return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
   }),
-  JudgeDeployment.decidedBy((world, { id, stage: measured, stable, candidate }, { at }) => {
+  JudgeDeployment.decidedBy((world, { id, stage: measured, ...traffic }, { at }) => {
     const deployment = world.get(deployments, id);
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
-    const evaluation = evaluateStage(world, deployment, { stable, candidate }, at);
+    const evaluation = evaluateStage(world, deployment, traffic, at);
     const next = consequence(deployment, stage, evaluation, at);
     const isChanged = next !== undefined || evaluation.verdict !== stage.judged?.verdict;
     return { events: [...(isChanged ? [DeploymentJudged.of(id, evaluation)] : []), ...(next === undefined ? [] : [next])] };
@@ -38,11 +38,18 @@ const withoutUnanswered = ({ entrance, sides }: TrafficReading): TrafficReading 
 
 export const evaluateStage = (
   world: World,
-  { row }: Deployment,
-  { stable, candidate }: { readonly stable: Traffic; readonly candidate: Traffic },
+  deployment: Deployment,
+  { stable, candidate, isReproduced }: BothSides & Pick<Limits, "isReproduced">,
   now: number,
 ): Judgement =>
-  evaluateCandidate(stable, candidate, { ...evaluationLimits(row, now), areVisitorsHidden: mayHideVisitors(world) });
+  evaluateCandidate(stable, candidate, { ...stageLimits(world, deployment, now), ...(isReproduced && { isReproduced }) });
+
+export const stageLimits = (world: World, { row }: Deployment, now: number): Limits => ({
+  ...evaluationLimits(row, now),
+  areVisitorsHidden: mayHideVisitors(world),
+  // That verdict was found only with a second client or a probe.
+  isReproduced: row.stage?.judged?.verdict === "worse",
+});
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
@@ -65,6 +72,10 @@ function consequence(deployment: Deployment, stage: Stage, { verdict, why }: Jud
     return advance(deployment, "stage-failed", "rolling-back", {
       reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}`,
     });
+  // The end of a hold stops the old instances, and the one client may be a proxy with all visitors behind it.
+  const staysUnconfirmed = isUnconfirmed(why) && isUnconfirmed(stage.judged?.why ?? "");
+  if (row.state === "holding" && staysUnconfirmed && now >= stage.since + row.rollout.holdMs)
+    return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: "little-traffic", reason: why });
   const end = stageEnd(row);
   if (now < end || verdict === "worse") return undefined;
   if (verdict === "fine") return advance(deployment, "stage-passed", "preparing", { step: row.step + 1 });

@@ -1,4 +1,5 @@
 /** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `canary-verdict-rules.ts`. */
+import { isUnconfirmed } from "../deployment/canary-analysis.ts";
 import { advance, deployments, isLastStep, stepOf, type Deployment } from "../deployment/state.ts";
 import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
@@ -132,7 +133,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const { ready, size } = candidate;
     if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
-    const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
+    const { verdict, why = "" } = stage?.judged ?? {};
+    const isInDoubt = verdict === "worse" || isUnconfirmed(why) || (ready.length === 0 && size > 0);
     return !isInDoubt && !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;

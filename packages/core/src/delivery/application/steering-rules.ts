@@ -21,6 +21,9 @@ export const steeringRules = [
   commands.PromoteDeployment.decidedBy(
     withDeployment((deployment, { full = false, force = false, reason }) => {
       const { id, row } = deployment;
+      // After a hold without a verdict, the only step that is left is the end.
+      if (row.waiting?.for === "little-traffic" && row.waiting.in === "holding")
+        return { events: promoteCandidate(serviceOf(id), deployment, "completed-by-request", noted("promoted", reason)) };
       // A wait in "preparing" comes before the step's traffic, so a promotion approves this step. Later it moves on to the next one.
       const isBeforeStep = phaseOf(row) === "preparing";
       if (!allows(row.state, "promoted") || (!isBeforeStep && isLastStep(row))) return illegal(deployment, "promoted");

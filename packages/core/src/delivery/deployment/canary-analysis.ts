@@ -2,8 +2,9 @@
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
-import { findMainClient, withoutEachClient } from "../routing/clients.ts";
-import { addTraffic } from "../routing/counters.ts";
+import { findMainClient, hasOnlyOneClient, withoutAllClients, withoutEachClient } from "../routing/clients.ts";
+import { addTraffic, noTraffic } from "../routing/counters.ts";
+import type { BothSides } from "../routing/release-probe.ts";
 import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
 import type { Traffic } from "../routing/traffic-shape.ts";
 
@@ -32,8 +33,10 @@ export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "
    */
   readonly split?: number | null;
   readonly elapsedMs?: number;
-  /** A load balancer makes all its visitors one client, so no client is left out. */
+  /** A load balancer hides the visitors' addresses, so all requests may be one client's. */
   readonly areVisitorsHidden?: boolean;
+  /** The fault is known to be no single client's, so no client is left out. */
+  readonly isReproduced?: boolean;
 }
 
 /** Fewer requests are too small a sample for a side's rates. */
@@ -73,13 +76,38 @@ export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traf
   if (gravity[judgement.verdict] === 0) return judgement;
   const remainders = [
     compareWithoutShared(stableTraffic, candidateTraffic, limits),
-    ...(limits.areVisitorsHidden === true ? [] : compareWithoutEachClient(stableTraffic, candidateTraffic, limits)),
+    ...(limits.isReproduced === true ? [] : compareWithoutEachClient(stableTraffic, candidateTraffic, limits)),
   ];
   const mildest = remainders.reduce((mild, next) => (gravity[next.verdict] < gravity[mild.verdict] ? next : mild), judgement);
   return { ...judgement, verdict: mildest.verdict, why: mildest.why };
 }
 
 type Conclusion = Pick<Judgement, "verdict" | "why">;
+
+const unconfirmed: Conclusion = {
+  verdict: "little-traffic",
+  why: "it is worse, but perhaps only for one client: neither other clients nor the entrance's own requests confirm it",
+};
+
+/** For a verdict's `why`, or for a deployment's reason to wait. */
+export const isUnconfirmed = (why: string): boolean => why.endsWith(unconfirmed.why);
+
+const isAgainst = ({ verdict }: Conclusion): boolean => gravity[verdict] > 0;
+
+/** Whether a verdict against the candidate lacks only a second client. An entrance can be that client (routing/release-probe.ts). */
+export const needsProbe = ({ stable, candidate }: BothSides, limits: Limits): boolean =>
+  isUnconfirmed(evaluateCandidate(stable, candidate, limits).why);
+
+/** Whether the candidate is also worse for an entrance's own requests. */
+export function isReproducedBy(probed: BothSides, visitors: BothSides, limits: Limits): boolean {
+  const { stable, candidate } = probed;
+  // A stable release that has answered only a few requests may have the same fault.
+  if (countBegun(stable) > 0 && stable.requests < requestsMin) return false;
+  // A candidate under load is slower than an idle stable release. That must not confirm errors which a client has provoked.
+  const isSlowForVisitors = isAgainst(compareSides(visitors.stable, { ...visitors.candidate, errors: 0 }, limits));
+  const counted = isSlowForVisitors ? candidate : { ...noTraffic, requests: candidate.requests, errors: candidate.errors };
+  return isAgainst(compareSides(stable, counted, { ...limits, split: null }));
+}
 
 function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion {
   const { requests, errors, sharedErrors = 0 } = candidate;
@@ -92,19 +120,19 @@ function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limit
 
 /**
  * Beside the main client, the others may be too few for a verdict of their own. If the candidate is broken for them too, the main client
- * counts. If not, it may still be a balancer: the candidate then neither fails nor passes, and a person decides.
+ * counts. If not, it may still be a balancer: the candidate then neither fails nor passes, until a probe or a person decides.
+ * The same holds where there are no others, or where a balancer hides them.
  */
 function compareWithoutEachClient(stable: Traffic, candidate: Traffic, limits: Limits): readonly Conclusion[] {
-  const mainClient = findMainClient(addTraffic(candidate, stable));
+  const both = addTraffic(candidate, stable);
+  if (limits.areVisitorsHidden === true || hasOnlyOneClient(both))
+    return isAgainst(compareSides(stable, withoutAllClients(candidate), limits)) ? [] : [unconfirmed];
+  const mainClient = findMainClient(both);
   return withoutEachClient(candidate, stable).flatMap((others): Conclusion | [] => {
     const isMain = others.leftOut === mainClient;
     if (isMain && others.errors > 0 && others.errors >= brokenErrorRate * others.requests) return [];
     const { verdict, why } = compareSides(stable, others, limits);
-    if (isMain && gravity[verdict] === 0)
-      return {
-        verdict: "little-traffic",
-        why: `it is worse only for the busiest client, and ${others.requests} requests of others do not confirm that`,
-      };
+    if (isMain && gravity[verdict] === 0) return unconfirmed;
     return { verdict, why: `${why}, not counting one client's requests` };
   });
 }

@@ -24,5 +24,5 @@ export const NoteCounters = defineCommand({ ...leader, type: "NoteCounters", fie
 export const JudgeDeployment = defineCommand({
   ...leader,
   type: "JudgeDeployment",
-  fields: { stage: Index, stable: Traffic, candidate: Traffic },
+  fields: { stage: Index, stable: Traffic, candidate: Traffic, isReproduced: Schema.optionalKey(Schema.Literal(true)) },
 });

@@ -1,5 +1,6 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { serviceOf } from "../release/release.ts";
+import { isUnconfirmed } from "./canary-analysis.ts";
 import { deploymentsOf, type DeploymentRow } from "./state.ts";
 
 export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
@@ -15,6 +16,15 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
         return { summary, next: { when: "to see which entrance is late", command: "aether ingress list" } };
       if (waiting.for === "stable-unhealthy")
         return { summary, next: { when: "to see both versions", command: `aether app status ${id}` }, needsPerson: true };
+      // The one client may be a proxy with all visitors behind it, so the way back comes first.
+      if (isUnconfirmed(reason))
+        return {
+          summary,
+          next: { when: "if visitors are affected", command: `aether app cancel ${id}` },
+          alternatives: [{ when: "if one client has provoked it", command: `aether app promote ${id}` }],
+          needsPerson: true,
+          action: post("Roll back", `/v1/deployments/${id}/rollback`, {}),
+        };
       const isPaused = waiting.for === "paused";
       const command = isPaused ? `aether app resume ${id}` : `aether app promote ${id}`;
       const action = isPaused

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { addTraffic, noTraffic } from "../routing/counters.ts";
 import { latencyBucket } from "../routing/latency.ts";
 import type { ClientTraffic, Traffic } from "../routing/traffic-shape.ts";
-import { evaluateCandidate } from "./canary-analysis.ts";
+import { evaluateCandidate, isReproducedBy, needsProbe } from "./canary-analysis.ts";
 
 const limits = { minRequests: 50, maxErrorRate: 100, maxLatencyMs: null, split: 5_000 };
 const taking = (ms: number) => noTraffic.latency.with(latencyBucket(ms), 1_000);
@@ -19,16 +19,35 @@ it.each([
   ["failed", { errors: 100 }],
   ["slow", { latency: taking(900) }],
   ["hanging", { hung: 100 }],
-])("%s requests count from two clients on, or from the only one", (_kind, fault) => {
+])("%s requests count from two clients on, or once a probe has met them too", (_kind, fault) => {
   const bad = { ...served, ...fault };
   expect(evaluateCandidate(trafficOf(served, served), trafficOf(bad, served), limits).verdict).toBe("fine");
   expect(evaluateCandidate(trafficOf(served, served), trafficOf(bad, bad), limits).verdict).toBe("worse");
-  expect(evaluateCandidate(trafficOf(served), trafficOf(bad), limits).verdict).toBe("worse");
+  const alone = { stable: trafficOf(served), candidate: trafficOf(bad) };
+  expect(evaluateCandidate(alone.stable, alone.candidate, limits).verdict).toBe("little-traffic");
+  expect(needsProbe(alone, limits)).toBe(true);
+  expect(needsProbe({ ...alone, candidate: trafficOf(bad, bad) }, { ...limits, areVisitorsHidden: true })).toBe(true);
+  expect(isReproducedBy(alone, alone, limits)).toBe(true);
+  expect(isReproducedBy({ ...alone, candidate: alone.stable }, alone, limits)).toBe(false);
+  expect(isReproducedBy({ ...alone, stable: alone.candidate }, alone, limits)).toBe(false);
+});
+
+it("a slow probe does not confirm a client's errors", () => {
+  const stable = trafficOf(served);
+  const probed = { stable, candidate: trafficOf({ ...served, latency: taking(900) }) };
+  expect(isReproducedBy(probed, { stable, candidate: trafficOf({ ...served, errors: 100 }) }, limits)).toBe(false);
+});
+
+it("requests that no instance took count without a second client", () => {
+  const candidate = { ...trafficOf(served), requests: 1_100, errors: 100 };
+  expect(evaluateCandidate(trafficOf(served), candidate, limits).verdict).toBe("worse");
 });
 
 it("shared errors do not hide the candidate's own", () => {
   const candidate = { ...trafficOf({ ...served, errors: 280 }), sharedErrors: 100 };
-  expect(evaluateCandidate(trafficOf({ ...served, errors: 100 }), candidate, limits).verdict).toBe("worse");
+  expect(evaluateCandidate(trafficOf({ ...served, errors: 100 }), candidate, { ...limits, isReproduced: true }).verdict).toBe(
+    "worse",
+  );
 });
 
 const sent = (requests: number, errors = 0): ClientTraffic => ({ requests, errors, latency: noTraffic.latency, hung: 0 });
@@ -38,12 +57,12 @@ it.each([
   ["nearly all requests", noTraffic, trafficOf(sent(1_000, 1_000), sent(5)), "broken"],
   ["most good answers", noTraffic, trafficOf(sent(1_000, 100), sent(600)), "worse"],
   ["all requests of the candidate", trafficOf(sent(900), sent(400)), trafficOf(sent(100, 100)), "broken"],
-])("a client with %s neither fails nor passes a release, unless it is a known balancer", (_, stable, candidate, verdict) => {
+])("a client with %s neither fails nor passes a release, unless a probe agrees", (_, stable, candidate, verdict) => {
   expect(evaluateCandidate(stable, candidate, limits)).toMatchObject({
     verdict: "little-traffic",
-    why: expect.stringContaining("only for the busiest client"),
+    why: expect.stringContaining("only for one client"),
   });
-  expect(evaluateCandidate(stable, candidate, { ...limits, areVisitorsHidden: true }).verdict).toBe(verdict);
+  expect(evaluateCandidate(stable, candidate, { ...limits, isReproduced: true }).verdict).toBe(verdict);
 });
 
 it("a few failed requests of others confirm what the busiest client gets, but their usual errors do not", () => {

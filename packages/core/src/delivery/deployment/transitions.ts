@@ -59,7 +59,7 @@ export const deploymentTransitions: Readonly<Record<State, Readonly<Partial<Reco
     "gate-expired": back,
     ...reversible,
   },
-  holding: { "hold-elapsed": ["draining"], "completed-by-request": ["draining"], ...pausable },
+  holding: { "hold-elapsed": ["draining"], "completed-by-request": ["draining"], "stage-inconclusive": ["waiting"], ...pausable },
   draining: { "old-instances-gone": ["completed"] },
   "rolling-back": { "rolled-back": ["rolled-back"], "stable-unhealthy": ["failed"] },
   completed: {},

@@ -3,7 +3,7 @@
  * counts only if it remains whichever group is left out. Clients of one group count as one.
  */
 import { addTraffic, noTraffic } from "./counters.ts";
-import type { Traffic } from "./traffic-shape.ts";
+import type { ClientTraffic, Traffic } from "./traffic-shape.ts";
 
 /** With fewer requests of other clients, the one client's requests are all that is known of the service. */
 const otherRequestsMin = 5;
@@ -40,16 +40,26 @@ export function withoutEachClient(
   return (traffic.clients ?? []).flatMap((client, group) => {
     const otherRequests = allRequests - (all[group]?.requests ?? 0);
     if (client.requests + client.hung <= 0 || otherRequests < otherRequestsMin) return [];
-    return {
-      ...noTraffic,
-      leftOut: group,
-      requests: Math.max(0, traffic.requests - client.requests),
-      errors: Math.max(0, traffic.errors - client.errors),
-      latency: traffic.latency.map((count, bucket) => Math.max(0, count - (client.latency[bucket] ?? 0))),
-      unanswered: Math.max(0, (traffic.unanswered ?? 0) + (traffic.waiting ?? 0) - client.hung),
-    };
+    return { ...withoutClient(traffic, client), leftOut: group };
   });
 }
+
+/** Whether one client has sent all but a few of the requests. */
+export function hasOnlyOneClient({ clients = [] }: Traffic): boolean {
+  const allRequests = clients.reduce((sum, { requests }) => sum + requests, 0);
+  return clients.some(({ requests, hung }) => requests + hung > 0 && allRequests - requests < otherRequestsMin);
+}
+
+/** What is no client's: requests that no instance took, TCP connections, and the counts of entrances that tell no clients apart. */
+export const withoutAllClients = (traffic: Traffic): Traffic => (traffic.clients ?? []).reduce(withoutClient, traffic);
+
+const withoutClient = (traffic: Traffic, client: ClientTraffic): Traffic => ({
+  ...noTraffic,
+  requests: Math.max(0, traffic.requests - client.requests),
+  errors: Math.max(0, traffic.errors - client.errors),
+  latency: traffic.latency.map((count, bucket) => Math.max(0, count - (client.latency[bucket] ?? 0))),
+  unanswered: Math.max(0, (traffic.unanswered ?? 0) + (traffic.waiting ?? 0) - client.hung),
+});
 
 /**
  * Whether at least this share (0 to 1) of the requests fail for visitors at large. `traffic` holds counts, not rates. In this order:

@@ -3,12 +3,14 @@ import { stageEnd } from "@aether/core/internal/delivery/application/canary-verd
 import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/deployment/commands";
 import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { sidesMax } from "@aether/core/internal/delivery/routing/bounds";
 import type { TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
+import { StageProbes } from "./stage-probes.ts";
 
 /** The wait between readings while a stage has no baseline yet. */
 const retryMs = 500;
@@ -16,6 +18,7 @@ const retryMs = 500;
 interface Watch {
   readonly stage: number;
   readonly meter: StageMeter | null;
+  readonly probes: StageProbes;
   /** The time of the last reading. */
   at: number;
 }
@@ -31,9 +34,10 @@ export const canaryAnalysisController = (ports: {
       const { id = 0, baseline = null, since = 0, judged = null } = deployment.row.stage ?? {};
       const known = watches.get(deployment.id);
       if (known?.stage === id && (known.meter === null) === (baseline === null)) return known;
+      const probes = new StageProbes((question) => ports.askAgents(question));
       return baseline === null
-        ? { stage: id, meter: null, at: 0 }
-        : { stage: id, meter: new StageMeter(world, deployment), at: judged?.at ?? since };
+        ? { stage: id, meter: null, probes, at: 0 }
+        : { stage: id, meter: new StageMeter(world, deployment), probes, at: judged?.at ?? since };
     }
 
     return {
@@ -54,9 +58,10 @@ export const canaryAnalysisController = (ports: {
           due.map(({ deployment }) => deployment),
         );
         wake();
-        return due.flatMap(({ deployment, watch }, at) =>
-          isEvidence(world, deployment, readings[at] ?? []) ? [buildCommand(deployment.id, watch, readings[at] ?? [])] : [],
+        const commands = due.flatMap(({ deployment, watch }, at) =>
+          isEvidence(world, deployment, readings[at] ?? []) ? [buildCommand(world, deployment, watch, readings[at] ?? [])] : [],
         );
+        return Promise.all(commands);
       },
     };
   },
@@ -68,8 +73,19 @@ function dueAt({ row }: Deployment, { meter, at }: Watch): number {
   return Math.min(at + row.rollout.evaluateMs, end > at ? end : Infinity);
 }
 
-function buildCommand(id: string, { stage, meter }: Watch, readings: readonly TrafficReading[]): Command {
-  if (meter !== null) return JudgeDeployment.of(id, { stage, ...meter.advance(readings) });
+async function buildCommand(
+  world: World,
+  deployment: Deployment,
+  watch: Watch,
+  readings: readonly TrafficReading[],
+): Promise<Command> {
+  const { id } = deployment;
+  const { stage, meter, probes } = watch;
+  if (meter !== null) {
+    const traffic = meter.advance(readings);
+    const isReproduced = await probes.reproduce(world, deployment, traffic, watch.at);
+    return JudgeDeployment.of(id, { stage, ...traffic, ...(isReproduced && { isReproduced }) });
+  }
   const own = readings.map(({ entrance, sides }) => ({
     entrance,
     sides: sides.filter(({ routing }) => routing === serviceOf(id)).slice(-sidesMax),

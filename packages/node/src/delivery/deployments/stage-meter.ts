@@ -32,9 +32,19 @@ const withoutPaths = (readings: readonly TrafficReading[]): readonly TrafficRead
     sides: sides.map(({ failedPaths: _paths, routes: _routes, ...counts }) => counts),
   }));
 
+/** The workload of each side. `stable` is "", which matches no side, if there is no stable release besides the candidate. */
+export function nameSides(world: World, { id, row }: Deployment): { readonly stable: string; readonly candidate: string } {
+  const service = serviceOf(id);
+  const stable = world.get(services, service)?.row.stable;
+  const candidate = workloadName(service, row.release);
+  return {
+    stable: stable == null || workloadName(service, stable) === candidate ? "" : workloadName(service, stable),
+    candidate,
+  };
+}
+
 export class StageMeter {
   readonly #meter: TrafficMeter;
-  /** The workload of each side. `stable` is "", which matches no reading, if there is no stable release besides the candidate. */
   readonly #names: { readonly stable: string; readonly candidate: string };
   #sums = { stable: noTraffic, candidate: noTraffic };
 
@@ -42,16 +52,10 @@ export class StageMeter {
    * The baseline is the proxies' counters at the start of the stage. It is in the log, so a new leader arrives at the same sums, less what a
    * proxy had counted before it was restarted.
    */
-  constructor(world: World, { id, row }: Deployment) {
-    const service = serviceOf(id);
-    const stable = world.get(services, service)?.row.stable;
-    const candidate = workloadName(service, row.release);
-    this.#names = {
-      stable: stable == null || workloadName(service, stable) === candidate ? "" : workloadName(service, stable),
-      candidate,
-    };
-    this.#meter = new TrafficMeter(service);
-    this.#meter.advance(row.stage?.baseline ?? []);
+  constructor(world: World, deployment: Deployment) {
+    this.#names = nameSides(world, deployment);
+    this.#meter = new TrafficMeter(serviceOf(deployment.id));
+    this.#meter.advance(deployment.row.stage?.baseline ?? []);
   }
 
   /** Adds what was counted since the last readings, and returns the sums of the stage. */

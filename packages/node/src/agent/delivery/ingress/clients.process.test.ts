@@ -19,7 +19,7 @@ class Hold extends Stage {
   #serial = 0;
 
   /** The candidate `new` has all visitors. */
-  async begin() {
+  async begin(path = "/") {
     const stable = await this.start("old");
     const candidate = await this.start("new");
     const rules = [
@@ -28,7 +28,7 @@ class Hold extends Stage {
     ] as const;
     await this.rig.route(
       `web${++this.#serial}`,
-      routingOf([sideOf("old", 0, stable), sideOf("new", 10_000, candidate)], { rules }),
+      routingOf([sideOf("old", 0, stable), sideOf("new", 10_000, candidate)], { rules, routes: [{ host: "*", path }] }),
     );
     return { stable, candidate };
   }
@@ -53,19 +53,22 @@ class Hold extends Stage {
     return readings.find(({ side }) => side === "new") ?? noTraffic;
   }
 
+  probe = (withFailedPages: boolean) =>
+    this.rig.entrance.probe({ service: `web${this.#serial}`, stable: "old", candidate: "new", withFailedPages });
+
   verdict = async () =>
     evaluateCandidate(noTraffic, await this.traffic(), { minRequests: 0, maxErrorRate: 100, maxLatencyMs: null });
 }
 
 const proxies = proxyKinds.filter((kind) => kind !== "haproxy" || noHaproxy === null);
 
-describe.each(proxies)("%s behind a proxy in a private network", (proxy) => {
+describe.each(proxies)("%s with a client in a private network who varies X-Forwarded-For", (proxy) => {
   const peer = "127.0.0.1";
   const carol = "2001:db8:0:5::1";
 
   it.each([
-    ["tells its visitors apart", {}, [alice, carol, peer]],
-    ["takes it for one client once it trusts nobody", { trustedProxies: [] }, [peer, peer, peer]],
+    ["counts one client while no proxy is declared", {}, [peer, peer, peer]],
+    ["tells visitors apart if that client is a trusted proxy", { trustedProxies: [peer] }, [alice, carol, peer]],
   ])("%s", async (_, trust, counted) => {
     const hold = new Hold();
     hold.rig = new Rig({ address: peer, httpPort: await freePort(), httpsPort: await freePort(), proxy, ...trust });
@@ -98,7 +101,32 @@ describe.each(proxies)("%s", (proxy) => {
     await expect.poll(() => stable.seen).toEqual(["GET /fail"]);
     expect(await hold.verdict()).toMatchObject({ verdict: "fine", why: expect.stringContaining("10 errors that both releases") });
     await hold.visit(alice, "/fail/new", 10);
+    await expect.poll(hold.verdict).toMatchObject({ verdict: "little-traffic" });
+    await hold.visit(bob, "/fail/new", 10);
     await expect.poll(hold.verdict).toMatchObject({ verdict: "worse" });
+  });
+
+  it("probes a route's front page in both releases, and takes that for no visitor's requests", async () => {
+    await hold.begin("/fail/new");
+    const { stable, candidate } = await hold.probe(false);
+    expect(Math.min(stable.requests, candidate.requests)).toBeGreaterThan(0);
+    expect([stable.errors, candidate.errors]).toEqual([0, candidate.requests]);
+    expect(await hold.traffic()).toMatchObject({ requests: 0 });
+  });
+
+  it("probes a failed page only on request, and only if it is a plain GET that the stable release serves", async () => {
+    await hold.begin();
+    await hold.visit(alice, "/fail", 5);
+    await hold.visit(alice, "/fail/new", 5, "POST");
+    expect((await hold.probe(true)).candidate.errors).toBe(0);
+    await hold.visit(alice, "/fail/new", 5);
+    expect((await hold.probe(false)).candidate.errors).toBe(0);
+    expect((await hold.probe(true)).candidate.errors).toBeGreaterThan(0);
+  });
+
+  it("ends a probe whose requests hang", async () => {
+    await hold.begin("/hold");
+    expect((await hold.probe(false)).candidate).toMatchObject({ requests: 0, unanswered: 5 });
   });
 
   it.each(["/fail/new", "/drop"])("does not count one client's errors at %s, but those of two", async (path) => {

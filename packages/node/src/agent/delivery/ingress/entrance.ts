@@ -9,6 +9,8 @@ import type { EntranceReport, EntranceView } from "@aether/core/internal/deliver
 import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import { drainingMax } from "@aether/core/internal/delivery/routing/bounds";
 import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
+import type { BothSides, ReleaseProbe } from "@aether/core/internal/delivery/routing/release-probe";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
@@ -24,6 +26,7 @@ import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import type { PrivatePaths } from "./private-paths.ts";
+import { probeReleases } from "./probe-releases.ts";
 import { SharedErrors } from "./shared-errors.ts";
 import { readById } from "./things.ts";
 
@@ -99,6 +102,12 @@ export class Entrance implements Work {
       compared.map(({ failures, ...reading }) => ({ ...reading, ...(failures && { failedPaths: listFailedPaths(failures) }) })),
       this.#applied?.table.routings,
     );
+  }
+
+  async probe(probe: ReleaseProbe): Promise<BothSides> {
+    const routings = this.#applied?.table.routings ?? {};
+    const parts = Object.keys(routings).filter((part) => serviceOfPart(part) === probe.service);
+    return probeReleases(this.#ports, probe, routings, await this.#ports.proxy.traffic([...parts, byClientMark]));
   }
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);

@@ -1,5 +1,4 @@
 /** What both proxies must agree on when they tell an instance about its visitor. */
-import { privateRanges } from "@aether/core/internal/kernel/address-scope";
 
 /** How many entries of X-Forwarded-For are searched for the visitor, from the right. */
 export const hopsMax = 8;
@@ -16,9 +15,3 @@ export const forwardedPatterns = {
 
 /** It keeps the method and the body (RFC 9110, 15.4.9). */
 export const redirectStatus = 308;
-
-/**
- * Until an entrance is told whom to trust, a peer in these networks may be a proxy that nobody has declared. The counts by client then
- * go by the last address in its X-Forwarded-For. That address decides nothing else, and nobody on the internet is such a peer.
- */
-export const privateNetworks = [...privateRanges, "127.0.0.0/8", "::1/128"];

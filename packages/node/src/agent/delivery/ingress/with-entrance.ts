@@ -1,6 +1,7 @@
 /** Adds the entrance to a node's work. The entrance's code is loaded only when the node becomes one. */
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
+import type { ReleaseProbe } from "@aether/core/internal/delivery/routing/release-probe";
 import { certificatesFile, passwordsFile } from "../../folder.ts";
 import type { NodeWorkOptions } from "../../node-work-options.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -56,6 +57,8 @@ export class WithEntrance implements Work {
     await this.#loading;
     return this.#entrance?.traffic(routings as readonly string[]) ?? [];
   }
+
+  probe = async (probe: ReleaseProbe): Promise<unknown> => this.#entrance?.probe(probe) ?? null;
 
   answersChallenge = (token: unknown): boolean => this.#entrance?.answersChallenge(String(token)) === true;
 

@@ -11,6 +11,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { releaseProbeTopic, type BothSides } from "@aether/core/internal/delivery/routing/release-probe";
 import type { Routing } from "@aether/core/internal/delivery/routing/spec";
 import { routings } from "@aether/core/internal/delivery/routing/state";
 import { addTraffic, latencyBucket, noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
@@ -19,6 +20,7 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Market } from "../../../workloads/scheduler/testing/market.ts";
 import { makeLog } from "../../../base/process/log.ts";
+import type { Question } from "../../../cluster/agent-sessions/questions.ts";
 import { Runner } from "../../../cluster/runner/runner.ts";
 import { canaryAnalysisController } from "../canary-analysis-controller.ts";
 import { serviceController } from "../service-controller.ts";
@@ -34,6 +36,11 @@ export const serviceText = (release: number, more = "", fault = "0", name = "web
 
 export class Site extends Market {
   requestsPerS = 100;
+  /** Otherwise the entrance tells no clients apart. */
+  hasOneClient = false;
+  /** What each probe finds, and the probes that were asked for. */
+  probed: BothSides | undefined;
+  readonly probes: unknown[] = [];
   /** The entrance takes no new routing, and answers no question. */
   isLate = false;
   /** It takes routings, and its receipts are lost. */
@@ -52,7 +59,10 @@ export class Site extends Market {
       (line) => this.logged.push(line),
       () => new Date(0),
     );
-    const askAgents = async () => (this.isLate ? [] : [{ name: "edge", body: this.#readings() }]);
+    const askAgents = async ({ topic, body }: Question) => {
+      if (topic === releaseProbeTopic) this.probes.push(body);
+      return this.isLate ? [] : [{ name: "edge", body: topic === releaseProbeTopic ? this.probed : this.#readings() }];
+    };
     void new Runner([serviceController, canaryAnalysisController({ askAgents })], {
       node: "n1",
       store,
@@ -186,13 +196,18 @@ export class Site extends Market {
   }
 
   #readings(): readonly SideReading[] {
-    return Array.from(this.#counts.values(), (each) => ({
+    const readings = Array.from(this.#counts.values(), (each) => ({
       ...each,
       requests: Math.floor(each.requests),
       errors: Math.floor(each.errors),
       latency: each.latency.map(Math.floor),
       waiting: Math.max(0, Math.round(each.waiting ?? 0)),
     }));
+    if (!this.hasOneClient) return readings;
+    return readings.map((each) => {
+      const { requests, errors, latency, waiting } = each;
+      return { ...each, clients: [{ requests, errors, latency, hung: waiting }] };
+    });
   }
 }
 

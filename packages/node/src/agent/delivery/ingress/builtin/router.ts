@@ -148,7 +148,7 @@ export class Router {
     const [, service, route, check] = routeOn(name) ?? routeOn(wildcardOver(name)) ?? routeOn(anyHost) ?? [];
     if (service === undefined || route === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
     const stripped = route.stripPrefix && route.path !== "/" ? route.path : "";
-    const { proto, address, countedAs = address, headers: forwarding } = this.#visitors.of(request, stripped);
+    const { proto, address, headers: forwarding } = this.#visitors.of(request, stripped);
     const origin = redirectOrigin(request, { proto, name, httpsPort: this.#httpsPort }, route);
     // Null: the route redirects, but the request names no host. Undefined: there is no redirect.
     if (origin === null) return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
@@ -164,7 +164,7 @@ export class Router {
       ...destination,
       url,
       forwarding,
-      visitorAddress: countedAs,
+      visitorAddress: address,
       route: service.hasSeveralRoutes ? routeText(route) : undefined,
       serverName: name,
       hidesAuthorization: check?.gate.credentials !== undefined,

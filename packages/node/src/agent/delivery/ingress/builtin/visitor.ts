@@ -3,15 +3,11 @@ import type { IncomingMessage } from "node:http";
 import { BlockList, isIP, type Socket } from "node:net";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { HttpRoute } from "@aether/core/internal/delivery/routing/spec";
-import { forwardedPatterns, hopsMax, privateNetworks, schemeHeaders } from "../forwarding.ts";
-import { isInSubnet } from "@aether/core/internal/kernel/ip";
-import { parseNetworks, parseVisitor } from "../networks.ts";
+import { forwardedPatterns, hopsMax, schemeHeaders } from "../forwarding.ts";
 
 export interface Visitor {
   readonly proto: string;
   readonly address: string;
-  /** The address for the counts by client, if that is another one. */
-  readonly countedAs?: string | undefined;
   /** The forwarding headers: names and values in turn. */
   readonly headers: readonly string[];
 }
@@ -29,7 +25,6 @@ const patterns = {
   port: new RegExp(forwardedPatterns.port),
   prefix: new RegExp(forwardedPatterns.prefix),
 };
-const privateSubnets = parseNetworks(privateNetworks);
 const familyOf = (address: string) => (address.includes(":") ? "ipv6" : "ipv4");
 const schemeOf = (socket: Socket) => ("encrypted" in socket ? "https" : "http");
 const splitHeader = (header: string | readonly string[] | undefined): readonly string[] =>
@@ -77,11 +72,9 @@ export class Visitors {
       forwarded: `for=${client.includes(":") ? `"[${client}]"` : client}${host === undefined ? "" : `;host="${host}"`};proto=${proto}`,
       ...(isTrusted && Object.fromEntries(schemeHeaders.map((name) => [name, headers[name]?.toString()]))),
     };
-    const countedAs = this.#trustedProxies === undefined ? findBehindPrivatePeer(peer, chain) : undefined;
     return {
       proto,
       address: client,
-      countedAs,
       headers: Object.entries(written).flatMap(([name, value]) => (value ? [name, value] : [])),
     };
   }
@@ -98,13 +91,6 @@ export class Visitors {
     }
     return isIP(client) === 0 || client.includes("%") ? peer : client;
   }
-}
-
-function findBehindPrivatePeer(peer: string, chain: readonly string[]): string | undefined {
-  const last = chain.at(-1);
-  if (last === undefined || isIP(last) === 0) return undefined;
-  const address = parseVisitor(peer);
-  return privateSubnets.some((subnet) => isInSubnet(address, subnet)) ? last : undefined;
 }
 
 /** Scheme, host and port to redirect to. Undefined: it stays. Null: it would have to move, but names no host. */

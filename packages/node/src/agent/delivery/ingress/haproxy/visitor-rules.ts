@@ -1,7 +1,7 @@
 /** HAProxy's rules for who a visitor is, and for what a route does before it chooses a side. `builtin/visitor.ts` does the same. */
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { clientGroups } from "@aether/core/internal/delivery/routing/bounds";
-import { forwardedPatterns, hopsMax, privateNetworks, redirectStatus, schemeHeaders } from "../forwarding.ts";
+import { forwardedPatterns, hopsMax, redirectStatus, schemeHeaders } from "../forwarding.ts";
 import { requestGateRules } from "./gate-rules.ts";
 import { cfg } from "./template.ts";
 
@@ -12,8 +12,6 @@ const has = (name: string): string => `{ var(txn.${name}) -m found }`;
 const fits = (fetch: string, pattern: string): string => `{ ${fetch} -m reg '${pattern}' }`;
 
 const toGroup = `ipmask(32,64),djb2,mod(${clientGroups}),mul(${keysPerGroup})`;
-/** Without an address in the header, the variable keeps its value. */
-const undeclaredProxyRule = `http-request set-var(txn.group) req.hdr_ip(x-forwarded-for,-1),${toGroup} if { src ${privateNetworks.join(" ")} }`;
 
 /** Many programs read only one line of a header. Each line becomes its addresses or nothing, and the gaps become commas. */
 const chainInOneLine = String.raw`req.hdrs,regsub("(?:x-forwarded-for:([^\r]*)|[^\r]*)\r\n","\1,",g),regsub("[\t ,]+",", ",g),regsub("^, ",)`;
@@ -40,7 +38,6 @@ export function forwardingRules({ trustedProxies }: EntranceSettings): string {
     http-request set-var(txn.host) var(txn.authority)
     ${hasProxies && trustedProxyRules(trustedProxies)}
     http-request set-var(txn.group) var(txn.client),${toGroup}
-    ${trustedProxies === undefined && undeclaredProxyRule}
     http-request set-var(txn.port) var(txn.proto),length,sub(4),iif(443,80)
     http-request set-var(txn.port) var(txn.host),field(-1,:) if { var(txn.host) -m reg ':[0-9]+$' }
     ${hasProxies && trustHeader("port")}
