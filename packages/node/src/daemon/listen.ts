@@ -28,7 +28,11 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
       const isServed = phase.p === "vouching" && phase.stale !== undefined && (call === undefined || isServedStale(call));
       return isServed ? phase.store.applied : notRunning(d);
     },
-    tenantRequests: new TenantRequests((tenant) => requestRateOf(d, tenant)),
+    tenantRequests: new TenantRequests(
+      (tenant) => requestRateOf(d, tenant),
+      () => performance.now(),
+      (who) => d.revocations.rightsOf(who),
+    ),
     onError: ({ method, path }, error) => d.log.warn("request-failed", { route: `${method} ${path}`, why: String(error) }),
   });
   d.router = router;

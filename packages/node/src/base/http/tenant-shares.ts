@@ -17,10 +17,11 @@ export class TenantShares {
     return [...this.#taken.values()].filter((each) => each === tenant).length;
   }
 
-  /** Returns what gives the share back. */
+  /** Returns what gives the share back. The key of somebody with a scope begins with `~`. */
   take(tenant: string): (() => void) | Rejection {
+    const holder = tenant.startsWith("~") ? "access" : "tenant";
     if (this.#taken.size >= this.#max.all || this.count(tenant) >= this.#max.each)
-      return reject("too_many", `this member has no more ${this.#what} for your tenant`, "close one, or ask another member");
+      return reject("too_many", `this member has no more ${this.#what} for your ${holder}`, "close one, or ask another member");
     const share = {};
     this.#taken.set(share, tenant);
     return () => void this.#taken.delete(share);

@@ -9,6 +9,7 @@ function makeMember(rate: number) {
   const requests = new TenantRequests(
     () => rate,
     () => clock.now,
+    ({ name }) => (name.includes(".run-") ? { scope: { applications: name.split(".", 1) } } : {}),
   );
   const ask = (name: string, route: "get" | "list" = "get", holder = new PassThrough()) =>
     requests.admit({ caller: { name, role: "operator" }, route: tenantRoutes.routes[route] }, holder);
@@ -55,4 +56,10 @@ it("a client that waits for each answer is slowed down to the rate, and never re
     await once(answer.destroy(), "close");
   }
   expect(clock.now).toBeCloseTo(40_000);
+});
+
+it("all who have one scope share the default rate, and hold up no other scope", () => {
+  const { ask, countAdmitted } = makeMember(5);
+  expect(["shop.run-1", "shop.run-2", "bank.run-1"].map((name) => countAdmitted(name, 150, "list"))).toEqual([150, 50, 150]);
+  expect(ask("shop.run-3")).toMatchObject({ rejection: { message: "your access allows 200 requests a second" } });
 });

@@ -1,7 +1,14 @@
-/** Limits the requests of each tenant's people at this member: their rate, and how many are open. Nobody else is counted. */
+/**
+ * Limits the requests of each tenant's people at this member: their rate, and how many are open. All who have the same scope or right to
+ * propose count like one tenant, because each job of a pipeline has a new name. Nobody else is counted.
+ */
 import type { Writable } from "node:stream";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import { rightsTag } from "@aether/core/internal/identity/scope/rights";
+import { defaultRequestsPerSecond } from "@aether/core/internal/workloads/tenant/quotas";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
 import type { Call } from "./https-server.ts";
 
@@ -35,36 +42,47 @@ const openMax = { each: 256, all: 1_024 };
 export class TenantRequests {
   readonly #rateOf: (tenant: string) => number;
   readonly #now: () => number;
+  readonly #rightsOf: (caller: Identity) => Rights;
   readonly #buckets = new Map<string, Bucket>();
   readonly #open = new TenantShares("room for open requests", openMax);
 
   /** `rateOf` gives the tenant's requests per second. */
-  constructor(rateOf: (tenant: string) => number, now = (): number => performance.now()) {
+  constructor(
+    rateOf: (tenant: string) => number,
+    now = (): number => performance.now(),
+    rightsOf = (_caller: Identity): Rights => ({}),
+  ) {
     this.#rateOf = rateOf;
     this.#now = now;
+    this.#rightsOf = rightsOf;
   }
 
   /** `holder` is the request's answer or its socket. */
   admit({ caller, route }: Pick<Call, "caller" | "route">, holder: Writable): Admission {
     const tenant = tenantOf(caller);
-    if (tenant === undefined) return { kind: "admitted", delayMs: 0 };
-    const rate = this.#rateOf(tenant);
+    const tag = rightsTag(this.#rightsOf(caller));
+    const key = tag === undefined ? tenant : `~${tag}`;
+    if (key === undefined) return { kind: "admitted", delayMs: 0 };
+    const rate = tenant === undefined ? defaultRequestsPerSecond : this.#rateOf(tenant);
     const now = this.#now();
-    const tokens = this.#countTokens(tenant, rate, now) - ("list" in route ? tokensPerList : 1);
+    const tokens = this.#countTokens(key, rate, now) - ("list" in route ? tokensPerList : 1);
     const delayMs = Math.max(0, (-1_000 * tokens) / rate);
-    if (delayMs > delayMsMax) {
-      const message = `tenant ${tenant} sends more than its ${rate} requests a second`;
-      const hint = `wait and try again, or ask an operator for: aether tenant set ${tenant} --requests N`;
-      return { kind: "throttled", rejection: reject("too_many", message, hint), retryAfterSeconds: Math.ceil(delayMs / 1_000) };
-    }
-    const rejection = this.#open.takeUntilClose(tenant, holder);
+    if (delayMs > delayMsMax)
+      return { kind: "throttled", rejection: tooFast(tenant, rate), retryAfterSeconds: Math.ceil(delayMs / 1_000) };
+    const rejection = this.#open.takeUntilClose(key, holder);
     if (rejection !== null) return { kind: "throttled", rejection, retryAfterSeconds: 1 };
-    this.#buckets.set(tenant, { tokens, filledAt: now });
+    this.#buckets.set(key, { tokens, filledAt: now });
     return { kind: "admitted", delayMs };
   }
 
-  #countTokens(tenant: string, rate: number, now: number): number {
-    const { tokens = Infinity, filledAt = now } = this.#buckets.get(tenant) ?? {};
+  #countTokens(key: string, rate: number, now: number): number {
+    const { tokens = Infinity, filledAt = now } = this.#buckets.get(key) ?? {};
     return Math.min(burstSeconds * rate, tokens + (rate * (now - filledAt)) / 1_000);
   }
+}
+
+function tooFast(tenant: string | undefined, rate: number): Rejection {
+  if (tenant === undefined) return reject("too_many", `your access allows ${rate} requests a second`, "wait and try again");
+  const hint = `wait and try again, or ask an operator for: aether tenant set ${tenant} --requests N`;
+  return reject("too_many", `tenant ${tenant} sends more than its ${rate} requests a second`, hint);
 }
