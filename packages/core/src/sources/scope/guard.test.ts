@@ -15,6 +15,8 @@ import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { worldFor } from "../../workloads/scope/confined-world.ts";
 import { warnOfNetwork } from "./network.ts";
 import { applicationKind } from "../object/application.ts";
+import { services } from "../../delivery/application/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 
 const forbidden = (text: string) => ({ reason: "forbidden", message: expect.stringContaining(text) });
 const backupKeys = (password: string): string =>
@@ -283,4 +285,43 @@ it("the hint for a revoked access file gives the same scope again", () => {
   expect(deploy(bench, blueprint("shop"))).toMatchObject({
     hint: expect.stringContaining("add ci --app shop --app 'shop-pr-*' --host '*.preview.example.com' --secret 'mail/*'"),
   });
+});
+
+it("a writer does not free the key of a backup by ending the backup", () => {
+  const bench = open(backupKeys("shop/restic"));
+  const refusal = forbidden("its key shop/restic");
+  expect(deploy(bench, blueprint("shop", volumeKeys()))).toMatchObject(refusal);
+  expect(bench.try({ type: "RemoveService", id: "shop-web" }, ci)).toMatchObject(refusal);
+  bench.must({ type: "RemoveService", id: "shop-web" });
+  bench.settle();
+  expect(deploy(bench, blueprint("shop-pr-1", secretKeys("shop/restic")))).toMatchObject(forbidden("the secret shop/restic"));
+  expect(deploy(open(backupKeys("vault/restic")), blueprint("shop", volumeKeys()))).toMatchObject(isAccepted);
+});
+
+it("the key of a backup is protected while its first deployment waits", () => {
+  const bench = open();
+  bench.applyFiles(blueprint("shop", backupKeys("shop/restic")));
+  expect(bench.setSecret("shop/restic", ci)).toMatchObject(forbidden("shop/restic"));
+  expect(bench.try({ type: "RollBackDeployment", id: "shop-web.2" }, ci)).toMatchObject(forbidden("its key shop/restic"));
+});
+
+it("an id that an operator gives to the application does not show the releases of its earlier holder", () => {
+  const bench = open();
+  bench.run(blueprint("blog"));
+  bench.must({ type: "RemoveService", id: "blog-web" });
+  bench.settle();
+  bench.run(blueprint("shop", `cpu = 0.3\n${imageLine("shop")}\n[[services]]\nname = "blog-web"\n${imageLine("shop")}`));
+  const releases = ["blog-web-r1", "blog-web-r2", "shop-web-r1"];
+  expect(releases.filter((id) => bench.world.get(workloads, id))).toEqual(releases);
+  expect(releases.filter((id) => worldFor(bench.world, ci).get(workloads, id))).toEqual(["blog-web-r2", "shop-web-r1"]);
+});
+
+it("a rollback does not bring back a route that an operator has removed without a new release", () => {
+  const own = '{ host = "a.preview.example.com" }';
+  const both = `routes = [${own}, { host = "www.example.com" }]`;
+  const bench = open(both);
+  bench.run(blueprint("shop", `cpu = 0.3\n${both}`), { as: ci });
+  bench.run(blueprint("shop", `cpu = 0.3\nroutes = [${own}]`));
+  expect(bench.world.get(services, "shop-web")?.row).toMatchObject({ stable: { number: 2 } });
+  expect(bench.try({ type: "RevertService", id: "shop-web" }, ci)).toMatchObject(forbidden("www.example.com"));
 });

@@ -2,7 +2,7 @@
  * Keeps somebody with a scope within it (docs/internals/identity/access-scopes.md#writes). Before the rule, the command and its subject must
  * be theirs. After the rule, the application may have no claim that it did not have before.
  */
-import { DeployApplication, RevertService } from "../../delivery/application/commands.ts";
+import { DeployApplication, RemoveService, RevertService } from "../../delivery/application/commands.ts";
 import { services } from "../../delivery/application/state.ts";
 import { everyAnswer } from "../../delivery/copies/commands.ts";
 import { readCopy, type Part } from "../../delivery/copies/parts.ts";
@@ -23,6 +23,7 @@ import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
+import { freedKeyRefusal } from "./backup-keys.ts";
 import { listClaims, type Claim } from "./claims.ts";
 import { commandDecisions, secretRefusal } from "./command-decisions.ts";
 import { isOwnSecret, mayMeanAnother } from "./secrets.ts";
@@ -48,6 +49,7 @@ function decisionRefusal(proposal: Proposal, scope: AccessScope): Rejection | nu
   switch (command.type) {
     case DeployApplication.type:
       return command["dryRun"] === true ? dryRunRefusal(proposal) : gainRefusal(proposal, scope, command.id);
+    case RemoveService.type:
     case RevertService.type:
     case RollBackDeployment.type:
       return gainRefusal(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
@@ -85,7 +87,10 @@ function gainRefusal(proposal: Proposal, scope: AccessScope, application: string
   const gained = readCopy(after, application)
     .parts.flatMap((part) => listClaims(claimant, part))
     .filter((claim) => !kept.some((each) => isSameJson(each, claim)));
-  return gained.length === 0 ? null : describeGain(application, gained, kept);
+  if (gained.length > 0) return describeGain(application, gained, kept);
+  const formerName = (proposal.command as Partial<typeof DeployApplication.Type>).renames?.application;
+  const isRenamed = formerName !== undefined && world.countBy(services, "application", application) === 0;
+  return freedKeyRefusal(world, after, scope, isRenamed ? formerName : application);
 }
 
 /** A copy may have what its original has, if that is in the scope too: the writer could deploy the same code there. */
@@ -102,8 +107,10 @@ function listReplacedParts(world: World, id: string): readonly Part[] {
   const row = world.get(services, id)?.row;
   if (row?.stable == null || row.previous === null) return [];
   const last = deploymentId(id, row.stable.number);
-  const author = world.get(deployments, last)?.row.by;
-  if (author === undefined || scopeOf(world, author) === undefined) return [];
+  const deployment = world.get(deployments, last)?.row;
+  if (deployment === undefined || scopeOf(world, deployment.by) === undefined) return [];
+  // A change that needs no new instances, such as of a route, amends the release, and no row tells who made it.
+  if (!isSameJson(deployment.release, row.stable)) return [];
   const jobs = world.by(workloads, "application", row.application).flatMap((job) => {
     const { released } = job.row;
     const spec = released?.deployments.includes(last) === true ? released.previous : null;

@@ -8,15 +8,26 @@ import { isInOwnFolder } from "../../workloads/scope/ownership.ts";
 import { storeFor } from "../../workloads/secret-store/state.ts";
 import { usersOf } from "../../workloads/secret/grants.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
+import { readCopy } from "../../delivery/copies/parts.ts";
+import { catalogs } from "../../storage/backup/state.ts";
+import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 
 /** The keys of a backup are left out: no instance gets them, so whoever deploys does not know them. */
 const plainUser = /^(?:workload|the routes of|the certificate of) /;
 
 /** It lies in the folder of one of the applications, and only their instances and routes use it. */
 export function isOwnSecret({ secretGrants }: Registry, world: World, scope: AccessScope, path: string): boolean {
-  if (secretGrants === undefined || !isInOwnFolder(scope, path)) return false;
+  if (secretGrants === undefined || !isInOwnFolder(scope, path) || opensBackups(world, path)) return false;
   const own = usersOf(secretGrants, confineWorld(world, scope), path).filter((user) => plainUser.test(user));
   return usersOf(secretGrants, world, path).every((user) => own.includes(user));
+}
+
+/** Backups outlast their workload, and a release that waits for its turn has no workload yet. */
+function opensBackups(world: World, path: string): boolean {
+  if (world.countBy(workloads, "backupSecret", path) + world.countBy(catalogs, "password", path) > 0) return true;
+  const { parts } = readCopy(world, path.slice(0, path.indexOf("/")));
+  return parts.some(({ spec }) => repositorySecretsOf(spec.backup, spec.tenant).includes(path));
 }
 
 /**

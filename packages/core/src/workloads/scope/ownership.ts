@@ -6,6 +6,8 @@ import type { World } from "../../kernel/world.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { purposeOf } from "../secret/names.ts";
 import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
 
 /** The part of an id before the first dot: the service of a deployment, or the workload of a placement. */
 export const stemOf = (id: string): string => id.replace(/\..*/s, "");
@@ -22,8 +24,17 @@ export function ownsService(world: World, scope: AccessScope, id: string): boole
 export function ownsWorkload(world: World, scope: AccessScope, id: string): boolean {
   const spec = world.get(workloads, id)?.row.spec;
   if (spec === undefined || spec.tenant !== undefined) return false;
-  if (spec.service !== undefined) return ownsService(world, scope, spec.service);
+  if (spec.service !== undefined) return ownsService(world, scope, spec.service) && !isLeftOver(world, spec.service, id);
   return spec.application !== undefined && coversApplication(scope, spec.application);
+}
+
+/** Whether an earlier holder of the service's id may have left this release. One with volumes has been handed over with them. */
+function isLeftOver(world: World, service: string, id: string): boolean {
+  const wanted = world.get(workloads, id)?.row.wanted;
+  if (wanted === undefined || !isRemoved(wanted) || world.countBy(volumes, "workload", id) > 0) return false;
+  const row = world.get(services, service)?.row;
+  const releases = [row?.stable, row?.previous, ...world.by(deployments, "service", service).map((each) => each.row.release)];
+  return !releases.some((release) => release != null && id === (release.inPlace ? service : `${service}-r${release.number}`));
 }
 
 /** A service, a release or a job. */
