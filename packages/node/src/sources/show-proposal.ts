@@ -2,9 +2,10 @@
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import type { Change } from "@aether/core/internal/sources/apply/shapes";
-import { approverRefusal, findProposal, planRefusal } from "@aether/core/internal/sources/proposal/review";
+import { approverRefusal, authorScopeRefusal, findProposal, planRefusal } from "@aether/core/internal/sources/proposal/review";
 import { summariseProposal, type ProposalShown } from "@aether/core/internal/sources/proposal/routes";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { describeChange, listGeneratedSecrets, noteMissingSecrets, warnOfRootDisk } from "./plan-file.ts";
@@ -24,7 +25,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   const plan = await makePlan(parts, row.request, caller);
   if ("rejected" in plan) return answer(null, plan);
   // Another plan than the proposed one is not shown, because nobody can approve it.
-  const refusal = planRefusal(id, row, plan);
+  const refusal = planRefusal(id, row, plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());
   if (refusal !== null) return answer(null, refusal);
 
   const { changes, fit, stakes } = plan;

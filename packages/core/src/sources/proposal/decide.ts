@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { planObjects } from "../apply/plan.ts";
 import { ApproveProposal, ExpireProposal, RejectProposal, SubmitProposal } from "./commands.ts";
 import { ProposalApproved, ProposalExpired, ProposalForgotten, ProposalRejected } from "./events.ts";
-import { approverRefusal, findProposal, planRefusal, reviewerRefusal } from "./review.ts";
+import { approverRefusal, authorScopeRefusal, findProposal, planRefusal, reviewerRefusal } from "./review.ts";
 import { dueTimeOf, proposals, type OpenProposal } from "./state.ts";
 import { decideSubmission } from "./submit.ts";
 
@@ -34,7 +34,8 @@ function decideApproval(registry: Registry, world: World, id: string, context: D
   const planned = approverRefusal(world, id, row, context.actor) ?? planObjects(registry, world, row.request, context);
   if ("rejected" in planned) return planned;
   const approved = ProposalApproved.of(id, { author: row.author, revision: row.revision });
-  return planRefusal(id, row, planned.plan) ?? { events: [approved, ...planned.events] };
+  const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, context.at);
+  return refusal ?? { events: [approved, ...planned.events] };
 }
 
 function findOpenProposal(world: World, id: string, { actor, at }: DecideContext): OpenProposal | Rejection {

@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { hex, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { ApplyRequest } from "../apply/commands.ts";
+import { AccessScope } from "../../identity/scope/shapes.ts";
 
 export const ProposalReason = text(2_000);
 
@@ -23,6 +24,8 @@ export const ProposalSubmitted = defineEvent({
     revision: hex(16, 16),
     /** Of the author's access file. */
     issue: Index,
+    /** The author's. A login's own record of it ends before the proposal does. */
+    scope: Schema.optionalKey(AccessScope),
     changes: listOf(ProposedChange, proposedChangesMax),
     request: ApplyRequest,
   },

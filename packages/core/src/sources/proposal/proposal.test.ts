@@ -13,6 +13,9 @@ import { proposals } from "./state.ts";
 import { proposalLimits } from "./submit.ts";
 import { assistant, ProposalBench } from "./testing/proposal-bench.ts";
 import { samples } from "./testing/samples.ts";
+import { RecordPipelineLogin, SetTrustRule } from "../../identity/pipeline/commands.ts";
+import { LoginsForgotten } from "../../identity/login/events.ts";
+import { blueprint, secretKeys } from "../scope/testing/scope-bench.ts";
 
 const web = (replicas: number) => ({ "web.toml": workloadText(`replicas = ${replicas}`) });
 const named = (name: string) => ({ [`${name}.toml`]: workloadText() });
@@ -198,5 +201,49 @@ describe("the limits hold for", () => {
     bench.propose(web(1));
     expect(bench.world.count(proposals)).toBe(proposalLimits.rows);
     expect(bench.world.get(proposals, open)).toBeDefined();
+  });
+});
+
+describe("the proposal of a pipeline", () => {
+  const rule = {
+    issuer: "https://ci.invalid",
+    claims: [{ name: "repository_id", value: "74" }],
+    role: "viewer",
+    proposes: true,
+    scope: { applications: ["shop"] },
+    lifetimeMs: 60_000,
+  } as const;
+
+  function logIn(bench: ProposalBench, run: number): Identity {
+    bench.must(SetTrustRule.of("shop", { rule }));
+    const tokenDigest = run.toString(16).repeat(64);
+    const job = {
+      repository: "acme/shop",
+      ref: "main",
+      commit: "9f3c2a1",
+      run: String(run),
+      startedBy: "ada",
+      keyDigest: tokenDigest,
+    };
+    const done = bench.try(RecordPipelineLogin.of("shop", { rule, tokenDigest, job, from: "127.0.0.1" }), memberOf("n1"));
+    if ("rejected" in done) throw new Error(done.message);
+    return { name: (done.answer as Identity).name, role: "viewer" };
+  }
+
+  it.each([
+    ["bank/key", /^done/],
+    ["shop/key", /^stale.*the secret shop\/key/],
+  ])("keeps its scope after the login, when another application has taken %s", (taken, outcome) => {
+    const bench = new ProposalBench();
+    const id = bench.propose(blueprint("shop", secretKeys("shop/key")), { as: logIn(bench, 1) });
+    bench.apply([LoginsForgotten.of("1111111111", {})]);
+    bench.run(blueprint("bank", secretKeys(taken)));
+    expect(outcomeOf(bench.try(approval(id)))).toMatch(outcome);
+  });
+
+  it("counts against one limit for all jobs of its rule", () => {
+    const bench = new ProposalBench();
+    for (let run = 0; run < 10; run++) bench.propose(blueprint("shop"), { as: logIn(bench, run) });
+    expect(outcomeOf(bench.tryToPropose(blueprint("shop"), { as: logIn(bench, 10) }))).toContain("has 10 open proposals");
   });
 });

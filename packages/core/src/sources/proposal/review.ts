@@ -7,7 +7,11 @@ import type { World } from "../../kernel/world.ts";
 import { issueOf, personOf, userNameOf } from "../../maintenance/operation/two-people.ts";
 import { worldFor } from "../../workloads/scope/confined-world.ts";
 import type { Plan } from "../apply/shapes.ts";
-import { proposals, type ProposalRow } from "./state.ts";
+import { proposals, type OpenProposal, type ProposalRow } from "./state.ts";
+import { OperatorAdded, OperatorRightsSet } from "../../identity/operator/events.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import { planObjects } from "../apply/plan.ts";
 
 export function findProposal(world: World, caller: Identity, id: string): ProposalRow | Rejection {
   const row = worldFor(world, caller).get(proposals, id)?.row;
@@ -49,8 +53,34 @@ export function planRefusal(id: string, { revision }: ProposalRow, plan: Plan): 
   const [fault] = plan.faults;
   if (fault?.reason === "forbidden") return reject(fault.reason, fault.message, fault.hint);
   if (fault === undefined && plan.revision === revision) return null;
-  const cause = fault?.message ?? "its objects have changed since it was made";
-  return reject("stale", `proposal ${id} is stale: ${cause}`, `ask for a new one, and end this: aether proposal reject ${id}`);
+  return stale(id, fault?.message ?? "its objects have changed since it was made");
 }
+
+/**
+ * A secret, host or volume may have become another application's since the submission, with no change to the plan. The author's login may
+ * have ended, so a stand-in with the same scope plans on a draft.
+ */
+export function authorScopeRefusal(
+  registry: Registry,
+  world: World,
+  id: string,
+  { scope, request }: OpenProposal,
+  at: number,
+): Rejection | null {
+  if (scope === undefined) return null;
+  const actor: Identity = { name: `author-of-${id}`, role: "operator" };
+  const context = { actor, at, bits: "0".repeat(32) };
+  const draft = new DraftWorld(world, registry, context);
+  draft.apply([
+    OperatorAdded.of(actor.name, { role: "operator", issue: 1, until: at, renews: true }),
+    OperatorRightsSet.of(actor.name, { scope }),
+  ]);
+  const planned = planObjects(registry, draft, request, context);
+  const fault = "rejected" in planned ? planned : planned.plan.faults[0];
+  return fault === undefined ? null : stale(id, `its author would now be told "${fault.message}"`);
+}
+
+const stale = (id: string, cause: string): Rejection =>
+  reject("stale", `proposal ${id} is stale: ${cause}`, `ask for a new one, and end this: aether proposal reject ${id}`);
 
 const askAnother = (id: string): string => `ask a person who may deploy this to run: aether proposal approve ${id}`;

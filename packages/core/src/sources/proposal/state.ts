@@ -4,10 +4,12 @@ import { dayMs } from "../../kernel/person.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
 import type { ProposalEvent, ProposedChange } from "./events.ts";
+import type { AccessScope } from "../../identity/scope/patterns.ts";
 
 interface Submission {
   readonly author: string;
   readonly issue: number;
+  readonly scope?: AccessScope;
   readonly reason: string;
   readonly createdAt: number;
   readonly expires: number;
@@ -47,8 +49,19 @@ export function evolveProposal(
   };
   switch (event.type) {
     case "ProposalSubmitted": {
-      const { issue, reason, expires, revision, changes, request } = event;
-      return { state: "open", author: actor.name, issue, reason, createdAt: at, expires, revision, changes, request };
+      const { issue, scope, reason, expires, revision, changes, request } = event;
+      return {
+        state: "open",
+        author: actor.name,
+        issue,
+        reason,
+        createdAt: at,
+        expires,
+        revision,
+        changes,
+        request,
+        ...(scope && { scope }),
+      };
     }
     case "ProposalApproved":
       return end("approved", actor.name);
