@@ -68,6 +68,8 @@ export interface DecideContext {
   readonly bits: string;
   /** The command is tried on a draft, and its events are written only as part of another command's (docs/internals/guards.md). */
   readonly isPlanStep?: true;
+  /** In the plan of a proposal: its author's scope. New ids depend on a scope, and must be those that were proposed. */
+  readonly authorScope?: { readonly applications: readonly string[] } | undefined;
 }
 
 /** Events to append (may be empty: already so, nothing to do) or a refusal. `answer` is given back to the caller and remembered. */

@@ -55,8 +55,9 @@ export async function makePlan(
   d: PlanParts,
   payload: PlanRequest & { readonly fit?: boolean },
   caller: Identity,
+  authorScope?: DecideContext["authorScope"],
 ): Promise<PlanAnswer | Rejection> {
-  const planned = planObjects(registry, d.store.world, payload, asOperator(d, caller));
+  const planned = planObjects(registry, d.store.world, payload, { ...asOperator(d, caller), authorScope });
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };

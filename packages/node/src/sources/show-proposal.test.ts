@@ -7,6 +7,7 @@ import { expect, it } from "vitest";
 import type { FilePlanParts } from "./plan-file.ts";
 import { proposalHandlers } from "./proposal-handlers.ts";
 import { showProposal } from "./show-proposal.ts";
+import { blueprint, imageLine } from "@aether/core/internal/sources/scope/testing/scope-bench";
 
 const partsOf = (bench: ProposalBench) =>
   ({
@@ -54,4 +55,17 @@ it("only somebody who may propose has a file's text planned", async () => {
   const planAs = (caller: object) => handler?.serve(partsOf(bench), { payload, caller } as never);
   expect(await planAs(assistant)).toMatchObject({ faults: [], plan: { changes: [{ name: "web" }] } });
   expect(await planAs(bench.add("eve", { role: "viewer" }))).toMatchObject({ reason: "forbidden" });
+});
+
+it("a new service gets the id that its author's scope has chosen, whoever reviews it", async () => {
+  const bench = new ProposalBench();
+  bench.run(blueprint("blog"));
+  bench.must({ type: "RemoveService", id: "blog-web" });
+  bench.settle();
+  const as = bench.add("lee", { role: "viewer", proposes: true, scope: { applications: ["shop"] } });
+  const id = bench.propose({ "shop.toml": `name = "shop"\n[[services]]\nname = "blog-web"\n${imageLine("shop")}` }, { as });
+  expect(await showProposal(partsOf(bench), id, operator)).toMatchObject({ refusal: null });
+  expect(bench.try({ type: "ApproveProposal", id })).toMatchObject({
+    events: expect.arrayContaining([expect.objectContaining({ type: "ServiceDeclared", id: "shop-blog-web" })]),
+  });
 });

@@ -28,7 +28,7 @@ export function admitBlueprint(world: World, context: DecideContext, given: Depl
   const written = withTenant(given, given.tenant ?? tenantOf(context.actor));
   const refusal = applicationRefusal(world, context, written);
   if (refusal !== null) return refusal;
-  const command = bindBlueprint(world, context.actor, written);
+  const command = bindBlueprint(world, context.actor, written, context.authorScope);
   if ("rejected" in command) return command;
   const unfit = limitRefusal(world, command) ?? networkSharingRefusal(command);
   if (unfit !== null) return unfit;

@@ -15,6 +15,7 @@ import type { DeclaredService } from "../release/release.ts";
 import { chooseIds, shortened, type IdRequest } from "./choose-ids.ts";
 import type { DeployApplication } from "./commands.ts";
 import { services } from "./state.ts";
+import type { AccessScope } from "../../identity/scope/patterns.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
@@ -26,10 +27,15 @@ export type BoundBlueprint = Omit<Deploy, "services"> & { readonly services: rea
 const peerGroupCharsMax = 58;
 
 /** The caller has checked that the actor may deploy this application for this tenant. */
-export function bindBlueprint(world: World, actor: Identity, command: Deploy): BoundBlueprint | Rejection {
+export function bindBlueprint(
+  world: World,
+  actor: Identity,
+  command: Deploy,
+  authorScope?: AccessScope,
+): BoundBlueprint | Rejection {
   if (!supports(world, "scopedNames")) return command;
   const request = buildIdRequest(actor, command);
-  const ids = chooseIds(world, request);
+  const ids = chooseIds(world, { ...request, authorScope });
   const idOf = (name: string): string => ids.get(name) ?? name;
 
   // A new id may have been another application's, whose leftovers say nothing about this one's names.

@@ -19,6 +19,7 @@ import { routings } from "../routing/state.ts";
 import { services } from "./state.ts";
 import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import { ownsVolume, ownsWorkload } from "../../workloads/scope/ownership.ts";
+import type { AccessScope } from "../../identity/scope/patterns.ts";
 
 type Declared = Pick<ScopedName, "kind" | "name">;
 
@@ -26,6 +27,8 @@ export interface IdRequest {
   readonly application: string;
   readonly tenant: string | null;
   readonly actor: Identity;
+  /** Of a proposal. It counts in place of the actor's. */
+  readonly authorScope?: AccessScope | undefined;
   readonly declared: readonly Declared[];
   /** Skips rule 2, so that a copy never takes a name from the application that it copies. */
   readonly alwaysPrefix: boolean;
@@ -87,8 +90,8 @@ const isTaken = (world: World, request: IdRequest, declared: Declared, id: strin
   volumesUnder(world, id).some((volume) => isOthers(world, request, declared, volume));
 
 /** With an id, somebody with a scope would get the releases and the data that another application has left under it, and its users. */
-function hasHiddenTies(world: World, { actor }: IdRequest, id: string): boolean {
-  const scope = scopeOfCaller(world, actor);
+function hasHiddenTies(world: World, { actor, authorScope }: IdRequest, id: string): boolean {
+  const scope = authorScope ?? scopeOfCaller(world, actor);
   if (scope === undefined) return false;
   const tied = [world.get(workloads, id) ?? [], world.by(workloads, "service", id), world.by(workloads, "uses", id)].flat();
   return (

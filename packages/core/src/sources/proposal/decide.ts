@@ -31,7 +31,9 @@ export const proposalRules = (registry: () => Registry): readonly CommandType[] 
 function decideApproval(registry: Registry, world: World, id: string, context: DecideContext): Decision {
   const row = findOpenProposal(world, id, context);
   if ("rejected" in row) return row;
-  const planned = approverRefusal(world, id, row, context.actor) ?? planObjects(registry, world, row.request, context);
+  const planned =
+    approverRefusal(world, id, row, context.actor) ??
+    planObjects(registry, world, row.request, { ...context, authorScope: row.scope });
   if ("rejected" in planned) return planned;
   const approved = ProposalApproved.of(id, { author: row.author, revision: row.revision });
   const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, context.at);
