@@ -59,7 +59,8 @@ export class CallerTurns {
     const queue = this.#queues.get(caller.key);
     if (queue === undefined) this.#queues.set(caller.key, { ...caller, waiting: [work] });
     else queue.waiting.push(work);
-    this.#serve();
+    // Those who wait already have their turn first, and not inside this caller's call.
+    if (!this.#isTurnScheduled) this.#serve();
   }
 
   #serve(): void {
