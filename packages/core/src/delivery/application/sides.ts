@@ -78,8 +78,9 @@ export function computeSides(world: World, service: Service): Sides {
 function servesUnproven(row: DeploymentRow, stable: Side | undefined, { ready, size, workload }: Side): boolean {
   const { gate, split } = stepOf(row);
   if (phaseOf(row) !== "preparing" || gate || split !== whole) return false;
-  if (size === 0 || ready.length < size) return false;
-  return stable === undefined || (row.cause === "rollback" && stable.workload !== workload);
+  if (ready.length === 0) return false;
+  if (stable === undefined) return true;
+  return row.cause === "rollback" && stable.workload !== workload && ready.length >= size;
 }
 
 /** A service that has taken its candidate while it was stopped starts without the earlier release, which must not meet a migration. */

@@ -7,7 +7,7 @@ const minute = 60_000;
 const short = '[services.deployment]\nsteps = [{ percent = 25, observe = "1m" }]\nhold = "1m"\n';
 
 describe("a first release", () => {
-  it("serves once all of its instances are ready, and completes when they have proven healthy, whatever the strategy", async () => {
+  it("serves once its instances are ready, and completes when they have proven healthy, whatever the strategy", async () => {
     const site = new Site();
     site.refusal(site.command(serviceText(1), {}, { strategy: "canary" }));
     await site.pass(9_000);
