@@ -52,6 +52,14 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "templates-debian-13",
+    about: "the templates etcd, postgres and wordpress on three hosts with Debian 13",
+    when: "by-hand",
+    cost: "alone",
+    process: ["packages/cli/src/delivery/templates/debian-13.process.test.ts"],
+    covers: ["packages/cli/templates"],
+  },
+  {
     name: "cloud-machines",
     about:
       "the cloud journey at the three other fakes, the operator's guide, npm run smoke and npm run fake-cloud, all on real machines",

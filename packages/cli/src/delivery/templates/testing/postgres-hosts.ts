@@ -19,11 +19,13 @@ export interface Roles {
 const checkout = join(import.meta.dirname, "../../../../../..");
 const hosts = servers.slice(0, 3);
 
-/** A node's packages, and exactly those that the template asks for. */
-export function postgresRoot(): Promise<string> {
-  const template = readFileSync(join(checkout, "packages/cli/templates/postgres/blueprint.toml"), "utf8");
-  const [, packages = ""] = /apt install (.*)/.exec(template) ?? [];
-  return debianRoot([...completeDebianPackages, "wireguard-go", "procps", "ufw", ...packages.split(" ")]);
+/** A node's packages, and exactly those that the templates ask for. `release` is Debian's, by default this computer's. */
+export function templatesRoot(templates: readonly string[], release?: string): Promise<string> {
+  const packages = templates.flatMap((name) => {
+    const template = readFileSync(join(checkout, "packages/cli/templates", name, "blueprint.toml"), "utf8");
+    return /apt install (.*)/.exec(template)?.[1]?.split(" ") ?? [];
+  });
+  return debianRoot([...completeDebianPackages, "wireguard-go", "procps", "ufw", ...packages], release);
 }
 
 export class PostgresHosts {
@@ -33,9 +35,9 @@ export class PostgresHosts {
     this.rented = rented;
   }
 
-  static async rent(): Promise<PostgresHosts> {
+  static async rent(root = templatesRoot(["postgres"])): Promise<PostgresHosts> {
     const machines = hosts.map(({ name }) => ({ name, engine: "podman" as const, diskGiB: 40 }));
-    return new PostgresHosts(new RentedServers(await HostsLab.openWithRoot(await postgresRoot(), machines)));
+    return new PostgresHosts(new RentedServers(await HostsLab.openWithRoot(await root, machines)));
   }
 
   /** The cluster file and the blueprint stay as `init` writes them. */
