@@ -20,6 +20,6 @@ it("apply warns of the closed routes of its own applications", async () => {
   const said: string[] = [];
   const call = { switched: () => false, duration: () => undefined };
   const following = { connection: { api }, call, shell: { err: (text: string) => said.push(text) } } as unknown as Following;
-  await followChanges([{ kind: "application", name: "wiki", after: "" }] as never, { index: 1 } as never, following);
+  await followChanges([{ kind: "application", name: "wiki", action: "add" }] as never, { index: 1 } as never, following);
   expect(said).toEqual(["warning: wiki is closed; give it lines USER:PASSWORD: COMMAND\n"]);
 });
