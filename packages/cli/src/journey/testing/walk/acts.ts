@@ -9,6 +9,7 @@ import { type Application, type Model, type Store, isDeployed, isSettled } from 
 import { interrupted, overlapping, type Move } from "./move.ts";
 import { plantedFaults } from "./planted-faults.ts";
 import * as operator from "./procedures.ts";
+import { deployByProposal } from "./proposal.ts";
 import { killAsRehearsed } from "./rehearsal.ts";
 import { membersMax } from "./site.ts";
 
@@ -168,6 +169,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       when: (application) =>
         isWebUp(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
     },
+    proposed: { ...deploy, when: (application) => isWebUp(application) && !application.followsGit, run: deployByProposal },
     canary: {
       when: (application) => isWebUp(application) && !application.followsGit,
       expect: expected.release,
