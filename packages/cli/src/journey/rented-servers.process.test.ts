@@ -230,7 +230,7 @@ function withoutQuorum(): void {
       expect([...alpha, ...beta].filter((port) => port === sshPort || !publicPorts.includes(port))).toEqual([sshPort, sshPort]);
 
       await onServers(["alpha", "beta", "gamma"], "ufw reload");
-      // The agent brings back podman's rules. Only Docker's daemon can bring back its own.
+      // A restart of Docker also ends its containers, which the agent must start again.
       await rented.lab.on("beta", "systemctl restart docker");
       await onServers(["alpha", "beta"], "systemctl start aetherd-agent");
       await visitor.untilServed();

@@ -33,7 +33,7 @@ import { checkHealth, checkInstance } from "./workloads/resources/health-check.t
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
-import { PodmanRules } from "./workloads/runtime/container/podman-rules.ts";
+import { engineRules } from "./workloads/runtime/container/engine-rules.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
 import { lackOfPeerAddress } from "./workloads/resources/peers.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
@@ -111,7 +111,7 @@ export class NodeWork implements Work {
       work.privatePorts,
       work.names,
       work.#bridged,
-      new PodmanRules(o.folder.path, () => work.#supervisor.tasks),
+      engineRules(o.folder.path, () => work.#supervisor.tasks),
     ];
     for (const filter of filters) void work.#repeat(everyMs.use, 1, () => filter.check());
     const measure = (): Promise<void> => {

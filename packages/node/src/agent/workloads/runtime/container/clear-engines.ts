@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { failureMessage } from "../tool.ts";
+import { failureMessage, nft, runTool } from "../tool.ts";
 import { docker, inspect } from "./docker/api.ts";
 import { removeHolderImage } from "./docker/holder.ts";
 import { dockerImages } from "./docker/images.ts";
@@ -28,7 +28,26 @@ async function clearPodman(dataDir: string): Promise<void> {
   const names = (await podman("network", "ls", "--format={{.Name}}")).split("\n").filter(isOwnNetwork);
   let isInUse = false;
   for (const name of names) if ((await failureMessage(podman("network", "rm", name))) !== null) isInUse = true;
-  if (!isInUse && process.getuid?.() === 0) await removePublishedPortsRule();
+  if (isInUse || process.getuid?.() !== 0) return;
+  await removePublishedPortsRule();
+  if ((await podman("ps", "--all", "--quiet")) === "") await removePodmanChains();
+}
+
+/** netavark never removes its common chains, and makes them again for the next container. */
+async function removePodmanChains(): Promise<void> {
+  await failureMessage(nft("delete table inet netavark"));
+  for (const table of ["filter", "nat"]) {
+    const rules = (await runTool("iptables", ["-w", "5", "-t", table, "-S"])).split("\n");
+    const chains = rules.flatMap((rule) => /^-N (NETAVARK\S*)$/.exec(rule)?.[1] ?? []);
+    const jumps = rules.filter((rule) => /^-A (?!NETAVARK).* -j NETAVARK/.test(rule));
+    const commands = [
+      ...jumps.map((rule) => rule.replace("-A", "-D")),
+      ...chains.map((chain) => `-F ${chain}`),
+      ...chains.map((chain) => `-X ${chain}`),
+    ];
+    const input = [`*${table}`, ...commands, "COMMIT", ""].join("\n");
+    if (chains.length > 0) await runTool("iptables-restore", ["--noflush", "--wait", "5"], { input });
+  }
 }
 
 async function clearDocker(dataDir: string): Promise<void> {
