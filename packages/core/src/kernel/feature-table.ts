@@ -232,6 +232,7 @@ export const featureTable = {
   createdResources: { level: 8, title: "load balancers that Aether creates" },
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },
   resticOfCopies: { level: 8, agents: true, title: "DRBD copies on nodes that can back them up" },
+  hostNames: { level: 8, agents: true, title: "host names of containers" },
   clientCounts: { level: 8, title: "counts of requests by client" },
   imageTags: { level: 8, title: "tags beside the digests of images" },
   completedServices: { level: 8, title: "services that run once" },

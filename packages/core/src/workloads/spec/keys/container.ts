@@ -30,6 +30,8 @@ import * as is from "./values.ts";
 export const PeerGroup = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "up to 63 small letters, digits and -");
 /** Each is a group of its address, which has at most 48. */
 export const networksMax = 8;
+/** The kernel takes no longer name. */
+export const OwnName = matching(/^(?!localhost$|__proto__$)\w[\w.-]{0,63}$/, "up to 64 letters, digits and _ . -");
 const IpText = matching(/^[\da-f.:]{2,45}$/i, "an IP address");
 const ExtraHost = Schema.Union([Schema.Literal("node"), IpText]);
 
@@ -52,10 +54,21 @@ export const containerKeys = {
     feature: "containerSettings",
   },
   working_dir: {
-    ...key(is.path, '"/srv/app"', "the image's own", "Where it starts. The folder must exist."),
+    ...key(is.path, '"/srv/app"', "the image's own", "Where it starts. A folder that the image lacks is made."),
     stored: field("template.container.workingDir", optional(Path)),
     tenants: free,
     feature: "containerSettings",
+  },
+  hostname: {
+    ...key(
+      is.value(OwnName, "up to 64 letters, digits and _ . -"),
+      '"mail.example.com"',
+      "its instance's name",
+      "The host name that it sees. With `host_network` it sees its node's.",
+    ),
+    stored: field("template.container.hostname", optional(OwnName)),
+    tenants: free,
+    feature: "hostNames",
   },
   read_only_root: {
     ...key(is.truth, "true", "`false`", "It can write only to volumes, mounts, tmpfs, /tmp, /var/tmp and /run."),

@@ -16,6 +16,7 @@ import { placementsInView } from "@aether/core/internal/workloads/placement/view
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
 import { roleOfUsed, serviceOfUsed } from "@aether/core/internal/workloads/spec/roles";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
+import { isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { CheckPorts } from "../ingress/instance-checks.ts";
 import type { NetworkPorts } from "../ingress/network-ports.ts";
 import { addressesFile } from "../../folder.ts";
@@ -36,7 +37,7 @@ import { differsInNetwork } from "./network-things.ts";
 import type { PrivateNames } from "./private-names.ts";
 import { dnsPort } from "./resolv-conf.ts";
 import { hasStandIn, startStandIn } from "./stand-in.ts";
-import { dnsNameOf, listHostNames } from "./task-hosts.ts";
+import { dnsNameOf, listHostNames, listOwnHosts } from "./task-hosts.ts";
 import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
@@ -218,7 +219,8 @@ export class NodeNames {
     const named = Object.entries(hostNames(hosts, Object.fromEntries(services)));
     // An id that is not among the task's names could hide a host of that name.
     const isNamed = (name: string): boolean => services.has(name) && Object.hasOwn(hosts, services.get(name) ?? "");
-    return { serviceAddresses, names: Object.fromEntries(named.filter(([name]) => isNamed(name))) };
+    const ofServices = Object.fromEntries(named.filter(([name]) => isNamed(name)));
+    return { serviceAddresses, names: { ...ofServices, ...listOwnHosts(task, this.directory.names) } };
   }
 
   async close(): Promise<void> {
@@ -308,7 +310,7 @@ export class NodeNames {
     await this.#followNetwork();
     const { uses = [] } = task.template;
     const peers = this.directory.peersOf(task);
-    if (uses.length + peers.length === 0) return { ...task, ...(resolver && { resolver }) };
+    if (uses.length + peers.length === 0 && !isComposeService(task)) return { ...task, ...(resolver && { resolver }) };
     if (this.#hasAddresses) this.#peersGiven.set(task.id, JSON.stringify(peers));
     const { serviceAddresses, names } = await this.#bindServices(task);
     const variables = uses.flatMap((service) => {

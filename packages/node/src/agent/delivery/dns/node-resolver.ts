@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/internal/kernel/address";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentFolder } from "../../folder.ts";
+import { isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
@@ -117,12 +118,19 @@ export class NodeResolver {
   }
 
   /** A task with an interface asks its gateway, and the router passes that to the listener of `listenAt`. */
-  atGateway({ template }: Task, gateway: string): TaskResolver {
+  atGateway(task: Task, gateway: string): TaskResolver {
+    const { template } = task;
     const isClosed = template.internet === false;
-    const nameservers = nameserversOf(gateway, isClosed ? [] : this.#serversBeyondLoopback());
+    // Images for Docker count on one server. nginx asks all in turn and musl all at once, and the node's servers know no service.
+    const nameservers = nameserversOf(gateway, isClosed || isComposeService(task) ? [] : this.#serversBeyondLoopback());
     const reached = { address: addressText({ host: gateway, port: dnsPort }), nameservers };
     if (template.kind !== "process") return { ...reached, files: {} };
     return { ...reached, files: this.#writeFiles(isClosed ? "gateway-only.conf" : "gateway.conf", nameservers) };
+  }
+
+  /** The node's server that answers at the gateway while no agent listens. */
+  get fallback(): HostPort | null {
+    return this.#serversBeyondLoopback().find(({ host }) => isIPv4(host)) ?? null;
   }
 
   /** The addresses at which tasks ask: the node's servers, and this resolver's. */

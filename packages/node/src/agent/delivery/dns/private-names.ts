@@ -24,7 +24,7 @@ export interface PrivateNamesOptions {
   readonly folder: { readonly path: string };
   readonly log: Pick<AgentPorts["log"], "warn">;
   readonly directory: Directory;
-  readonly resolver: Pick<NodeResolver, "atGateway" | "forwarder" | "listenAt" | "servers">;
+  readonly resolver: Pick<NodeResolver, "atGateway" | "fallback" | "forwarder" | "listenAt" | "servers">;
   readonly network: Omit<NetworkPorts, "onPathChange">;
   readonly view: () => Pick<View, "things">;
   readonly tasks: () => readonly Task[];
@@ -76,7 +76,12 @@ export class PrivateNames {
     const listening = resolver.listenAt(paths.sources.agent, this.#answer).catch(() => undefined);
     const resolvers = resolver.servers.filter((host) => host !== paths.sources?.agent);
     this.#nodePorts ??= this.#listNodePorts(paths);
-    await this.#publish({ nodePorts: this.#nodePorts, resolvers, resolverPort: unprivilegedDnsPort });
+    await this.#publish({
+      nodePorts: this.#nodePorts,
+      resolvers,
+      resolverPort: unprivilegedDnsPort,
+      fallbackResolver: resolver.fallback,
+    });
     await listening;
   }
 

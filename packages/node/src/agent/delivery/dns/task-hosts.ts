@@ -2,6 +2,7 @@
 import { applicationServiceName, clusterDomain, serviceName } from "@aether/core/internal/delivery/discovery/naming";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
 import type { Task } from "../../workloads/runtime/runtime.ts";
+import { isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { ApplicationNames } from "./application-names.ts";
 import type { Peer } from "./directory.ts";
 
@@ -32,6 +33,16 @@ export function listHostNames(
     ...(template.uses ?? []).map((id) => [seenName(template, id), id] as const),
     ...Object.entries(template.hostAliases ?? {}),
   ]);
+}
+
+/** As under Docker, the names of a Compose service lead to the container that asks, so that a program can listen at them. */
+export function listOwnHosts(task: Task, names: ApplicationNames): Readonly<Record<string, string>> {
+  const { scope, template, network } = task;
+  if (network === undefined || scope === undefined || !isComposeService(task)) return {};
+  const own = [...names.shortNamesOf(scope).slice(-1), ...(template.container?.peerNames ?? [])];
+  // A link may give one of these names to another service.
+  const isFree = (name: string): boolean => name !== "localhost" && (template.hostAliases?.[name] ?? scope) === scope;
+  return Object.fromEntries(own.filter(isFree).map((name) => [name, network.address]));
 }
 
 /** The service's name in DNS for this scope. Its id is preferred, since no rename changes that. */

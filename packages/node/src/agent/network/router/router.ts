@@ -12,7 +12,7 @@ import { buildTable, renderChange, type RouterTable } from "./table.ts";
 
 /** `ofPid`: the veth goes into the namespace of this process. `name`: of a tap on the host. */
 export type InterfaceRequest =
-  | { readonly kind: "veth"; readonly ofPid?: number }
+  | { readonly kind: "veth"; readonly ofPid?: number; readonly hasDockerResolver?: boolean }
   | { readonly kind: "tap"; readonly name: string };
 
 /** It passes a nested tunnel over a link of 1,420 bytes, and a guest keeps it when it migrates. */
@@ -41,6 +41,16 @@ const netSettings = {
 };
 
 const ipScript = (commands: readonly string[]): string => `ip -batch - <<'END'\n${commands.join("\n")}\nEND`;
+
+/** Many images have the address of Docker's DNS server in their configuration. These commands lead it to the gateway. */
+const dockerResolverSteps = (address: string, gateway: string): readonly string[] => [
+  // A query has a loopback source until it leaves. The router, which is the only neighbour, sends nothing to a loopback address.
+  "sh -c 'echo 1 >/proc/sys/net/ipv4/conf/eth0/route_localnet'",
+  `nft 'table ip aether {
+    chain queries { type nat hook output priority -110; ip daddr 127.0.0.11 meta l4proto { tcp, udp } th dport 53 dnat to ${gateway}; }
+    chain sources { type nat hook postrouting priority 90; ip saddr 127.0.0.0/8 ip daddr ${gateway} snat to ${address}; }
+  }'`,
+];
 
 export class Router {
   readonly name: string;
@@ -100,7 +110,9 @@ export class Router {
       `address add ${address}/32 dev eth0`,
       `route add default via ${gateway} dev eth0 onlink`,
     ];
-    await this.#scripts.run(`${ipScript(outside)}\nnsenter --net=${namespacePath(namespace)} ${ipScript(inside)}`);
+    const steps = [ipScript(inside), ...(request.hasDockerResolver === true ? dockerResolverSteps(address, gateway) : [])];
+    const entered = steps.map((step) => `nsenter --net=${namespacePath(namespace)} ${step}`);
+    await this.#scripts.run([ipScript(outside), ...entered].join("\n"));
   }
 
   /** Makes an interface as for a task, and removes it. The router has no route to it, so its address is in nobody's way. */

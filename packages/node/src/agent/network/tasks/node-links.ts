@@ -9,7 +9,7 @@ import { privatePortsOf } from "@aether/core/internal/workloads/spec/private-por
 import type { View } from "../../ports.ts";
 import { unifiedPlaceOf } from "../../workloads/runtime/cgroups.ts";
 import type { Runtimes } from "../../workloads/runtime/list.ts";
-import { atOwnAddress, hasOwnInterface } from "../../workloads/runtime/own-interface.ts";
+import { atOwnAddress, hasOwnInterface, isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { NetworkJoin, NodeAssignment, Task } from "../../workloads/runtime/runtime.ts";
 import { tapName } from "../../workloads/runtime/vlan.ts";
 import type { AddressWait, TaskLinks } from "../../workloads/tasks/ports.ts";
@@ -197,7 +197,8 @@ export class NodeLinks implements TaskLinks {
   }
 
   async #joinInterface(task: Task, request: Exclude<NetworkJoin, { kind: "host" }>): Promise<void> {
-    const { address } = await this.#options.network.attach(this.#attachmentOf(task), request);
+    const resolver = isComposeService(task) ? { hasDockerResolver: true } : {};
+    const { address } = await this.#options.network.attach(this.#attachmentOf(task), { ...request, ...resolver });
     if (request.kind === "tap") await this.#serveDhcp(task);
     this.#joined.set(task.id, address);
   }

@@ -11,10 +11,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 const waitMs = 1_500;
 const [verb, ...words] = process.argv.slice(2);
 
-/** A port with a 6 in front, as in "6:80", is served over IPv6. */
+/** A port with a 6 in front, as in "6:80", is served over IPv6. With "53@ADDRESS", datagrams are answered from that address. */
 async function serve(word: string): Promise<void> {
   const isVersion6 = word.startsWith("6:");
-  const port = Number(word.replace("6:", ""));
+  const [number, address] = word.replace("6:", "").split("@");
+  const port = Number(number);
   const server = createServer((socket) => {
     socket.on("error", () => undefined).on("data", () => socket.write(socket.remoteAddress ?? ""));
   });
@@ -22,7 +23,7 @@ async function serve(word: string): Promise<void> {
   socket.on("message", (_message, from) => socket.send(from.address, from.port, from.address));
   await Promise.all([
     once(server.listen(port, isVersion6 ? "::" : "0.0.0.0"), "listening"),
-    once(socket.bind(port), "listening"),
+    once(socket.bind(port, address), "listening"),
   ]);
 }
 

@@ -84,7 +84,7 @@ export class Site {
       await this.router(node).ip(["link set wg0 address 02:00:00:00:00:01 arp off up", `route add ${range} dev wg0`]);
   }
 
-  async serve(place: Programs, ports: readonly (number | `6:${number}`)[]): Promise<void> {
+  async serve(place: Programs, ports: readonly (number | `6:${number}` | `${number}@${string}`)[]): Promise<void> {
     await once(this.#start(place, ["serve", ...ports.map(String)]).stdout, "data");
   }
 

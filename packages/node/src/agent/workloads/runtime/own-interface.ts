@@ -13,6 +13,17 @@ export const hasOwnInterface = ({ network }: Pick<Task, "network">): boolean => 
 export const isInEngineNetwork = (task: Task): boolean =>
   hasContainerNetwork(task.template) && !hasOwnInterface(task) && task.template.container?.networkOf === undefined;
 
+/**
+ * Whether the task gets what Docker gives a service unasked. The conversion of a Compose file writes both keys, so a project that runs
+ * already gets this at its next start, and needs no new release.
+ */
+export const isComposeService = ({ network, template: { container } }: Pick<Task, "network" | "template">): boolean =>
+  network?.link === "veth" && container?.peerGroup !== undefined && container.networks !== undefined;
+
+/** What a container sees as its own name. */
+export const hostNameOf = ({ template, workload, slot }: Task): string =>
+  template.container?.hostname ?? `${workload}-${slot}`.slice(0, 64);
+
 /** The task with the address and the ports at which it answers. */
 export function atOwnAddress(task: Task): Task {
   const { network, template } = task;
@@ -39,8 +50,9 @@ export function hasLowPort(task: Task): boolean {
 }
 
 /** The names in a container's /etc/hosts. An engine adds the container's own only for a network that it has made. */
-export function listHostEntries({ network, hosts = {}, workload, slot, host, template }: Task): readonly string[] {
-  const own = network?.link === "veth" ? { [`${workload}-${slot}`.slice(0, 64)]: network.address } : {};
+export function listHostEntries(task: Task): readonly string[] {
+  const { network, hosts = {}, host, template } = task;
+  const own = network?.link === "veth" ? { [hostNameOf(task)]: network.address } : {};
   const entries = { ...own, ...hosts, ...template.container?.extraHosts };
   return Object.entries(entries).map(([name, address]) => `${name}:${address === "node" ? host : address}`);
 }

@@ -6,12 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { confine, lackOfUnified, removeCgroup, setCpuWeight, type Confinement, type Limits } from "../cgroups.ts";
+import { workingFolderOptions } from "./working-folder.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
 import { macAddress } from "../mac-address.ts";
 import { isAlive, processOf } from "../processes.ts";
 import type { Inputs, Observation, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
 import { failureMessage, ifNotInstalled, runTool, toolEnvironment } from "../tool.ts";
+import { dockerDefaultOptions } from "./podman-as-docker.ts";
 import { startMsMax, type Engine } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { natName, Networks } from "./networks.ts";
@@ -62,6 +64,8 @@ export class PodmanEngine implements Engine {
       ...(await this.#networkOptions(task)),
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
+      ...(await workingFolderOptions(task, inputs, imageId)),
+      ...(await dockerDefaultOptions(task, imageId, this.#launcher.runFolder(task))),
       ...(await levelOptions(task)),
       ...(await bindEngineSocket(task, "podman")).map(bindOption),
     ];

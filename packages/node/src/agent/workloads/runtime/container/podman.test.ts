@@ -34,8 +34,11 @@ it("a container's own settings reach podman, and its arguments keep the image's 
     "--read-only",
     "--cap-drop=ALL",
     "--cap-add=NET_ADMIN",
+    "--sysctl=net.ipv4.ip_unprivileged_port_start=0",
     "--sysctl=net.core.somaxconn=9",
     "--device=/dev/zero:/dev/z:r",
+    expect.stringMatching(/^--ulimit=nofile=(\d+):\1$/),
+    expect.stringMatching(/^--ulimit=nproc=(\d+):\1$/),
     '--mount=type=tmpfs,"target=/a,type=bind",tmpfs-size=9000,tmpfs-mode=1777,notmpcopyup',
   ]);
 });

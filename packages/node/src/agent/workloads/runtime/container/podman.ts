@@ -3,6 +3,7 @@ import { hash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
+import { listAllUlimits, listDefaultSysctls } from "./defaults.ts";
 import { startCommand } from "../init.ts";
 import { runPath } from "../launcher.ts";
 import { fillCommand } from "../references.ts";
@@ -10,9 +11,8 @@ import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { listBinds, type Bind } from "./binds.ts";
 import { pidsMax } from "./engine.ts";
-import { hasLowPort, hasOwnInterface, listHostEntries, listNameservers } from "../own-interface.ts";
+import { hasOwnInterface, hostNameOf, listHostEntries, listNameservers } from "../own-interface.ts";
 import { precedenceOf, tmpfsBytesOf, usualOomScore } from "../contention.ts";
-import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
 
@@ -47,14 +47,12 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
   const { oomScore } = precedenceOf(task.template);
   return [
     "--pull=never",
-    ...(isOnHost || task.networkOwner !== undefined ? [] : [`--hostname=${task.workload}-${task.slot}`]),
+    ...(isOnHost || task.networkOwner !== undefined ? [] : [`--hostname=${hostNameOf(task)}`]),
     ...(oomScore === usualOomScore ? [] : [`--oom-score-adj=${oomScore}`]),
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
     ...listNameservers(task).map((server) => `--dns=${server}`),
     ...listHostEntries(task).map((entry) => `--add-host=${entry}`),
-    // With an interface it listens at its natural ports, whatever its user. Docker allows that by itself.
-    ...(hasOwnInterface(task) && hasLowPort(task) ? ["--sysctl=net.ipv4.ip_unprivileged_port_start=0"] : []),
     ...(hasOwnInterface(task) || isOnHost ? [] : ports).map(({ name, to, through, protocol }) => {
       const port = through === undefined ? task.ports[name] : `${task.ports[name]}-${through}`;
       return `--publish=${host}:${port}:${through === undefined ? (to ?? port) : port}/${protocol === "udp" ? "udp" : "tcp"}`;
@@ -79,11 +77,12 @@ function containerOptions(task: Task): readonly string[] {
     ...(container.engineSocket === undefined ? [] : ["--security-opt=label=disable"]),
     ...dropCapabilities.map((name) => `--cap-drop=${name}`),
     ...capabilities.map((name) => `--cap-add=${name}`),
-    ...Object.entries(sysctls).map(([name, value]) => `--sysctl=${name}=${value}`),
+    ...Object.entries({ ...listDefaultSysctls(task), ...sysctls }).map(([name, value]) => `--sysctl=${name}=${value}`),
     ...devices.map(({ source, path, readOnly }) => `--device=${source}:${path}:${readOnly ? "r" : "rw"}`),
     ...(container.cdiDevices ?? []).map((name) => `--device=${name}`),
     ...(container.groups ?? []).map((name) => `--group-add=${name}`),
-    ...listUlimits(task.template).map(({ name, soft, hard }) => `--ulimit=${name}=${soft}:${hard}`),
+    // Once podman 4 is given any limit, it no longer fits its default for processes to the node.
+    ...listAllUlimits(task.template, ["nofile", "nproc"]).map(({ name, soft, hard }) => `--ulimit=${name}=${soft}:${hard}`),
     // podman would fill it with what the image has there, and give it that folder's mode.
     ...tmpfs.map(({ path, sizeBytes = tmpfsBytesOf(task.template), readOnly }) => {
       const options = `tmpfs-size=${sizeBytes},tmpfs-mode=1777,notmpcopyup${readOnly ? ",ro" : ""}`;
@@ -93,7 +92,7 @@ function containerOptions(task: Task): readonly string[] {
 }
 
 /** podman reads the value of `--mount` as one line of CSV. */
-const csvField = (field: string): string => `"${field.replaceAll('"', '""')}"`;
+export const csvField = (field: string): string => `"${field.replaceAll('"', '""')}"`;
 
 export function bindOption({ source, path, isReadOnly, isPrivate, isCommon, isGiven }: Bind): string {
   const options = [

@@ -160,7 +160,8 @@ export class ContainerRuntime implements Runtime {
     const file = await this.#engine.hostsFileOf(task);
     if ((await stat(file)).size > hostsBytesMax) throw new Error(`the /etc/hosts of ${task.workload} is larger than 1 MiB`);
     const kept = (await readFile(file, "utf8")).split("\n").filter((line) => line !== "" && !/^24[0-7]\./.test(line));
-    writeInPlace(file, [...kept, ...Object.entries(task.hosts ?? {}).map(([name, host]) => `${host}\t${name}`), ""].join("\n"));
+    const given = Object.entries(task.hosts ?? {}).map(([name, host]) => `${host}\t${name}`);
+    writeInPlace(file, [...new Set([...kept, ...given]), ""].join("\n"));
     return true;
   }
 

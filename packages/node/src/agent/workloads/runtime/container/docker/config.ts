@@ -1,8 +1,11 @@
 /** The body of Docker's ContainerCreate. It gives a container what podman.ts gives it. */
+import { hostname } from "node:os";
 import { usualCapabilities } from "@aether/core/internal/identity/admin/host-access";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
 import { chooseStopSignal } from "@aether/core/internal/workloads/spec/image-signal";
 import { startCommand } from "../../init.ts";
+import { listAllUlimits, listDefaultCapabilities } from "../defaults.ts";
+import { isLentShell } from "./lent-shell.ts";
 import type { Inputs, Task } from "../../runtime.ts";
 import type { Bind } from "../binds.ts";
 import { pidsMax } from "../engine.ts";
@@ -11,11 +14,10 @@ import { natName } from "../networks.ts";
 import { containerName, taskArguments } from "../podman.ts";
 import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
-import { hasOwnInterface, listHostEntries, listNameservers } from "../../own-interface.ts";
+import { hasOwnInterface, hostNameOf, listHostEntries, listNameservers } from "../../own-interface.ts";
 import { holderName } from "./holder.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { precedenceOf, tmpfsBytesOf } from "../../contention.ts";
-import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
 
 interface Parts {
   readonly imageId: string;
@@ -47,7 +49,7 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
     User: user,
     WorkingDir: container.workingDir ?? "",
     Env: listPlainVariables(task, inputs),
-    Entrypoint: hasSecretVariables(task) ? withSecrets(command) : command,
+    Entrypoint: hasSecretVariables(task) ? withSecrets(command, parts.binds.some(isLentShell)) : command,
     Healthcheck: { Test: ["NONE"] },
     // For a daemon that stops.
     StopSignal: chooseStopSignal(task.template, parts.image.StopSignal),
@@ -75,7 +77,11 @@ function buildNetwork(task: Task): { readonly config: object; readonly host: obj
   if (task.networkOwner !== undefined)
     return { config: {}, host: { NetworkMode: `container:${containerName(task.networkOwner)}` } };
   const names = { Dns: listNameservers(task), ExtraHosts: listHostEntries(task) };
-  if (task.template.container?.hostNetwork === true) return { config: {}, host: { NetworkMode: "host", ...names } };
+  if (task.template.container?.hostNetwork === true) {
+    // With further names Docker does not copy the node's /etc/hosts, where a program finds its own host name.
+    const ExtraHosts = names.ExtraHosts.length === 0 ? [] : [...names.ExtraHosts, `${hostname()}:${task.host}`];
+    return { config: {}, host: { NetworkMode: "host", ...names, ExtraHosts } };
+  }
   const published = task.template.ports.flatMap(({ name, to, through, protocol }) => {
     const first = task.ports[name] ?? 0;
     return Array.from({ length: (through ?? first) - first + 1 }, (_, offset) => ({
@@ -86,7 +92,7 @@ function buildNetwork(task: Task): { readonly config: object; readonly host: obj
   });
   return {
     config: {
-      Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+      Hostname: hostNameOf(task),
       ExposedPorts: Object.fromEntries(published.map(({ key }) => [key, {}])),
     },
     host: {
@@ -114,19 +120,21 @@ function buildLimits({ template }: Task): object {
     MemorySwap: memory,
     ...(cpuMillis > 0 && { CpuPeriod: periodUs, CpuQuota: quotaUs }),
     PidsLimit: pidsMax,
-    Ulimits: listUlimits(template).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard })),
+    // With containerd 2 a container would get only 1,024 open files.
+    Ulimits: listAllUlimits(template, ["nofile"]).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard })),
     OomScoreAdj: precedenceOf(template).oomScore,
   };
 }
 
 /** Docker's own default has NET_RAW, MKNOD and AUDIT_WRITE too, for which a tenant needs a grant. */
-function buildPrivileges({ template }: Task): object {
+function buildPrivileges(task: Task): object {
+  const { template } = task;
   const { capabilities = [], dropCapabilities: dropped = [], sysctls = {}, devices = [] } = template.container ?? {};
   const kept = dropped.includes("ALL") ? [] : [...usualCapabilities, "SYS_CHROOT"].filter((name) => !dropped.includes(name));
   return {
     ...(template.container?.privileged === true && { Privileged: true }),
     CapDrop: ["ALL"],
-    CapAdd: [...new Set([...kept, ...capabilities])],
+    CapAdd: [...new Set([...kept, ...capabilities, ...listDefaultCapabilities(task)])],
     Sysctls: sysctls,
     GroupAdd: template.container?.groups ?? [],
     DeviceRequests: (template.container?.cdiDevices ?? []).map((name) => ({ Driver: "cdi", DeviceIDs: [name] })),

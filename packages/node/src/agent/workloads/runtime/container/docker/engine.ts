@@ -6,6 +6,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { lacksMemoryController, lackOfUnified, pidsIn } from "../../cgroups.ts";
+import { hasLentShell, lacksShell, listShellBinds } from "./lent-shell.ts";
 import { lastLogLines, type Launcher } from "../../launcher.ts";
 import { processOf } from "../../processes.ts";
 import type { Inputs, Observation, Task } from "../../runtime.ts";
@@ -95,7 +96,7 @@ export class DockerEngine implements Engine {
     const image = await readImageConfig(imageId);
     const binds = [
       ...listBinds(task, inputs),
-      ...(await this.#writeSecrets(task, inputs, image)),
+      ...(await this.#writeSecrets(task, inputs, imageId, image)),
       ...(await bindEngineSocket(task, "docker")),
     ];
     await this.#launcher.startThroughDaemon(task, async () => {
@@ -134,7 +135,7 @@ export class DockerEngine implements Engine {
 
   execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
     const options = ["--interactive", ...(hasTerminal ? ["--tty", `--detach-keys=${detachKeys}`] : [])];
-    const inside = hasSecretVariables(task) ? withSecrets(command) : command;
+    const inside = hasSecretVariables(task) ? withSecrets(command, hasLentShell(this.pidOf(task))) : command;
     return [...dockerCommand(), "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...inside];
   }
 
@@ -147,14 +148,15 @@ export class DockerEngine implements Engine {
 
   #cgroupOf = (task: Task): string => this.#launcher.locate(task).daemonCgroup ?? "";
 
-  async #writeSecrets(task: Task, inputs: Inputs, image: ImageConfig): Promise<readonly Bind[]> {
+  async #writeSecrets(task: Task, inputs: Inputs, imageId: string, image: ImageConfig): Promise<readonly Bind[]> {
     if (!hasSecretVariables(task)) return [];
     const source = join(this.#launcher.runFolder(task), "docker-secrets");
     await rm(source, { force: true });
-    await writeFile(source, renderSecrets(task, inputs, [...(image.Env ?? []), ...listPlainVariables(task, inputs)]), {
-      mode: 0o400,
-    });
-    return [{ source, path: secretsPath, isReadOnly: true, isPrivate: true, isGiven: true }];
+    const needsShell = await lacksShell(task, imageId);
+    const plain = [...(image.Env ?? []), ...listPlainVariables(task, inputs)];
+    await writeFile(source, renderSecrets(task, inputs, plain, needsShell), { mode: 0o400 });
+    const secrets = { source, path: secretsPath, isReadOnly: true, isPrivate: true, isGiven: true };
+    return needsShell ? [secrets, ...(await listShellBinds())] : [secrets];
   }
 
   async #awaitStart(task: Task): Promise<void> {
@@ -166,12 +168,7 @@ export class DockerEngine implements Engine {
       if (!isAttached) {
         await this.#launcher.stop(task, null, 1_000);
         const why = error.replace(/^.*unable to start container process: /, "").slice(-320) || lastLogLines(task);
-        const lacksShell = hasSecretVariables(task) && why.includes('"/bin/sh"');
-        throw new Error(
-          lacksShell
-            ? "under Docker a secret in a variable needs /bin/sh in the image; pass it as a file, or use a node with podman"
-            : `docker cannot start a container: ${why}`,
-        );
+        throw new Error(`docker cannot start a container: ${why}`);
       }
       await sleep(Math.min(500, 50 + waitedMs / 5));
     }

@@ -3,7 +3,7 @@
  * in that of another container. So a sleeping one starts without a network, gets the interface, and shares it, with its hosts and resolv.conf.
  */
 import { Readable } from "node:stream";
-import { listHostEntries, listNameservers } from "../../own-interface.ts";
+import { hostNameOf, listHostEntries, listNameservers } from "../../own-interface.ts";
 import type { Task } from "../../runtime.ts";
 import { containerName } from "../podman.ts";
 import { findSystemProgram, listSystemFolders } from "../system-programs.ts";
@@ -55,7 +55,7 @@ async function importImage(): Promise<string> {
 
 const buildConfig = (task: Task): object => ({
   Image: image,
-  Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+  Hostname: hostNameOf(task),
   User: "65534:65534",
   Entrypoint: [findSystemProgram("sleep"), "infinity"],
   // The first process of a container ignores other signals, and would hold up a daemon that stops.

@@ -1,16 +1,17 @@
 /**
- * Variables that hold a secret. Docker writes all variables that it is given to its disk. So these are in a file in memory, which the image's
- * own shell reads before it becomes the command.
+ * Variables that hold a secret. Docker writes all variables that it is given to its disk. So these are in a file in memory, which a
+ * shell reads before it becomes the command.
  */
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Inputs, Task } from "../../runtime.ts";
 import { isSecret } from "../environment.ts";
+import { lentCommand } from "./lent-shell.ts";
 
 /** In the container. */
 export const secretsPath = "/.aether-secrets";
 
-export const withSecrets = (command: readonly string[]): readonly string[] => [
-  "/bin/sh",
+export const withSecrets = (command: readonly string[], hasLentShell = false): readonly string[] => [
+  ...(hasLentShell ? lentCommand("sh") : ["/bin/sh"]),
   "-c",
   `. ${secretsPath} && exec "$@"`,
   "aether-secrets",
@@ -20,7 +21,7 @@ export const withSecrets = (command: readonly string[]): readonly string[] => [
 const isShellName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 
 /** `plain`: NAME=VALUE of all other variables, also the image's. dash drops those whose names it cannot use, so `env` sets them again. */
-export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[]): string {
+export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[], hasLentShell = false): string {
   const secrets = Object.entries(environment).filter(([name]) => isSecret(task, name));
   const exports = secrets.map(([name, value]) => {
     if (!isShellName(name))
@@ -28,5 +29,6 @@ export function renderSecrets(task: Task, { environment }: Inputs, plain: readon
     return `export ${name}=${quoted(value)}\n`;
   });
   const dropped = plain.filter((variable) => !isShellName(variable.split("=")[0] ?? ""));
-  return exports.join("") + (dropped.length === 0 ? "" : `set -- env ${dropped.map(quoted).join(" ")} "$@"\n`);
+  const env = hasLentShell ? lentCommand("env").join(" ") : "env";
+  return exports.join("") + (dropped.length === 0 ? "" : `set -- ${env} ${dropped.map(quoted).join(" ")} "$@"\n`);
 }

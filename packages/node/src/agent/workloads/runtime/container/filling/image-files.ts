@@ -43,6 +43,21 @@ export async function withImageFolder<T>(wanted: Wanted, work: (folder: string |
   }
 }
 
+/** Whether podman's image has no folder at `path`, and no link on the way to it or to one of `others`. */
+export function plainlyLacksFolder(id: string, path: string, others: readonly string[]): Promise<boolean> {
+  return withPodmanEntries(id, async (read) => {
+    const met = new Set<Entry["is"]>();
+    const readAndNote = async (place: string): Promise<Entry> => {
+      const entry = await read(place);
+      met.add(entry.is);
+      return entry;
+    };
+    if ((await resolveFolder(path, readAndNote)) !== undefined) return false;
+    for (const other of others) await resolveFolder(other, readAndNote);
+    return !met.has("link");
+  });
+}
+
 /** Follows links as a container would. Undefined if the path leads to no folder. */
 async function resolveFolder(path: string, read: (place: string) => Promise<Entry>): Promise<string | undefined> {
   let reached: readonly string[] = [];
@@ -80,18 +95,20 @@ async function readDockerEntry(container: string, place: string): Promise<Entry>
 }
 
 /** Without root, podman mounts an image only in its own namespaces, which `podman unshare` enters. */
-async function hasFolderWithoutRoot({ id }: Image, path: string): Promise<boolean> {
+async function withPodmanEntries<T>(id: string, work: (read: (place: string) => Promise<Entry>) => Promise<T>): Promise<T> {
+  const enter = canSetOwners() ? [] : ["unshare", "podman"];
   const script = 'if [ -L "$0" ]; then printf "link %s" "$(readlink "$0")"; elif [ -d "$0" ]; then echo folder; fi';
-  const root = await podman("unshare", "podman", "image", "mount", id);
+  const root = await podman(...enter, "image", "mount", id);
   const read = async (place: string): Promise<Entry> => {
+    if (canSetOwners()) return readEntry(join(root, place));
     const printed = await podman("unshare", "sh", "-c", script, join(root, place));
     if (printed.startsWith("link ")) return { is: "link", target: printed.slice("link ".length) };
     return { is: printed === "folder" ? "folder" : "other" };
   };
   try {
-    return (await resolveFolder(path, read)) !== undefined;
+    return await work(read);
   } finally {
-    await failureMessage(podman("unshare", "podman", "image", "unmount", id));
+    await failureMessage(podman(...enter, "image", "unmount", id));
   }
 }
 
@@ -114,7 +131,7 @@ async function copyOut({ task, image, path, stage }: Wanted): Promise<string | u
     const hasFolder =
       image.engine === "docker"
         ? (await resolveFolder(path, (place) => readDockerEntry(name, place))) !== undefined
-        : await hasFolderWithoutRoot(image, path);
+        : (await withPodmanEntries(image.id, (read) => resolveFolder(path, read))) !== undefined;
     if (hasFolder) throw error;
     return undefined;
   } finally {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import { ContainerRuntime } from "../../container/runtime.ts";
-import { noInputs } from "../task.ts";
 import { dataDir, engine, exitOf, launch, launcher, logOf, sh, taskNamed } from "./stage.ts";
 
 /** `private` is in a registry with a password. `elsewhere` names the same digest in an open one that lacks it. */
@@ -52,7 +51,4 @@ export async function declaredVolumes(): Promise<void> {
   );
   await launch(task);
   assert.deepEqual([(await exitOf(task)).code, logOf(task)], [0, "77:88\n"]);
-  if (engine === "podman") return;
-  const secretive = taskNamed("no-shell", { ...template, container: {}, environment: { KEY: "${secrets:key}" } }, { artifacts });
-  await assert.rejects(launch(secretive, { ...noInputs, environment: { KEY: "k" } }), /needs \/bin\/sh in the image/);
 }
