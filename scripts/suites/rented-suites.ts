@@ -41,6 +41,19 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "compose-behaviour",
+    about: "what a program sees in small Compose projects, under Compose itself and under Aether with podman and with Docker",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/compose-behaviour.process.test.ts"],
+    covers: [
+      "packages/node/src/delivery/compose",
+      "packages/cli/src/journey/testing/probe",
+      "packages/node/src/agent/workloads/runtime/container",
+      "fixtures/applications/probe",
+    ],
+  },
+  {
     name: "rented-postgres",
     about: "the template postgres on three hosts, through partitions: no acknowledged row is lost, and the old primary returns",
     cost: "alone",

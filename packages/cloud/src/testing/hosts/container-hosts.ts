@@ -14,6 +14,10 @@ const packages = [
 /** One root has both engines. {@link engineScript} hides one of them from each machine. */
 export const containerRoot = (): Promise<string> => debianRoot(packages);
 
+/** With the engines of a release after Debian 12, which has Docker's command in a package of its own. */
+export const laterContainerRoot = (release: string): Promise<string> =>
+  debianRoot([...packages, "docker-cli", "iptables", "passwd", "mount"], release);
+
 const hiddenPrograms: Readonly<Record<ContainerEngine, readonly string[]>> = {
   podman: ["docker"],
   docker: ["podman"],

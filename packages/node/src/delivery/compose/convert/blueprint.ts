@@ -3,6 +3,7 @@ import { laid } from "@aether/core/internal/delivery/blueprint/stages";
 import { stringify } from "smol-toml";
 import { toName } from "@aether/core/internal/workloads/names/to-name";
 import type { Computer } from "../read/computer.ts";
+import { convertHostName } from "./host-name.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
 import { convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
@@ -19,6 +20,7 @@ import {
   type WantedSecret,
 } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
+import { noteDifferences } from "./differences.ts";
 import { convertEnvironment } from "./environment.ts";
 import { convertCheck, type TcpPorts } from "./healthcheck.ts";
 import { convertProcessors, keyOf, noteUnreadImages, runsAsBefore, settingsOf } from "./image-settings.ts";
@@ -93,6 +95,7 @@ export function convertProject(
       ...image,
       ...convertProcessors(c, take, service, "build" in image),
       ...convertCommand(c, take),
+      ...convertHostName(c, service, nameOf(key), destination),
       ...convertResources(c, take, service),
       ...convertHostAccess(c, take, service),
       ...convertEnvironment(c, take, name, nameOf(key)),
@@ -116,13 +119,10 @@ export function convertProject(
   fillDefaults(c, tables, dependencies.jobs);
   noteUnreadImages(c);
   notePauses(c, tables);
+  noteDifferences(c, tables, destination.isTenant === true);
   c.reportLeftovers();
-  const rendered = render(
-    project,
-    { name: applicationName(project), ...(volumes.length > 0 && { volumes }) },
-    tables,
-    dependencies.jobs,
-  );
+  const top = { name: applicationName(project), ...(volumes.length > 0 && { volumes }) };
+  const rendered = render(project, top, tables, dependencies.jobs);
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   return { name, notes, secrets: listSecrets(c), passwords: c.passwords, emptied: [...c.emptied.values()], ...rendered };

@@ -20,7 +20,8 @@ const refused: Readonly<Record<string, string>> = {
 };
 
 const leftOut: Readonly<Record<string, string>> = {
-  "service.hostname service.domainname": "others find it by its hostname, but it sees its instance's name",
+  "service.domainname": "write the whole name as hostname",
+  "service.hostname": "others find it by its hostname, but it sees its instance's name",
   "service.labels service.label_file service.annotations":
     "only the hosts in Traefik's and Caddy's labels count; for another proxy write x-aether: {routes: [{host: NAME}]}",
   "service.logging service.attach": "read its output with: aether logs SERVICE",
@@ -66,6 +67,8 @@ const byKey = new Map(
 
 /** Undefined: Compose has no such key either. */
 export const explainLeftover = (prefix: string, key: string) => byKey.get(`${prefix}.${key}`) ?? byKey.get(`${prefix}.*`);
+
+export const leftOutKeys = [...byKey].flatMap(([key, { isRefused }]) => (isRefused || key.endsWith("*") ? [] : key));
 
 /** For suggestions. */
 export const serviceKeys = [

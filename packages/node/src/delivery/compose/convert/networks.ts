@@ -106,7 +106,7 @@ function noteFixedAddresses(c: Conversion, key: string, { place }: Node, mention
   for (const [address, owner] of listFixedAddresses(c.project))
     if (named.has(address))
       c.note("changed", place, `${key} names ${address}, which ${owner} does not get`, `write ${owner} in its place`);
-  if (named.has("127.0.0.11"))
+  if (named.has("127.0.0.11") && c.network?.isEnforcing === false)
     c.note(
       "changed",
       place,
