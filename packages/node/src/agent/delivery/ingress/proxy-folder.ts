@@ -56,7 +56,7 @@ export class ProxyFolder {
     cgroups.forEach(removeCgroup);
     this.write(`aether-${group}`, opening + script);
     this.remove(`${group}.log`);
-    const log = openSync(this.pathOf(`${group}.log`), "a");
+    const log = openSync(this.pathOf(`${group}.log`), "a", 0o600);
     const child = spawn("/bin/sh", [`./aether-${group}`, shimCgroup, ...args], {
       cwd: this.path,
       env: toolEnvironment(),
