@@ -64,7 +64,7 @@ import { takeOverEvents } from "./volume-binding.ts";
 import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 import { forgetEarlierHolder } from "./reused-id.ts";
 import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
-import { countWanted } from "./per-node.ts";
+import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 
 type Deploy = BoundBlueprint;
@@ -300,6 +300,7 @@ export function validateRelease(
   const routing = { tenant: release.spec.tenant ?? null, routes: release.routes };
   return (
     (row && hostAccessRefusal(world, row.application, row.tenant, [release.spec.template])) ??
+    (row && perNodeChangeRefusal(world, service, release)) ??
     declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, routing) ??

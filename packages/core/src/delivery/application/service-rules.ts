@@ -66,7 +66,8 @@ export const serviceRules = [
       }
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
         return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
-      const release = numbered(world, id, narrowGrant(withPresentGuards(earlier, row.stable), row.stable?.spec.sharedWith));
+      const guarded = withPresentGuards(withPresentSharing(earlier, row.stable), row.stable);
+      const release = numbered(world, id, narrowGrant(guarded, row.stable?.spec.sharedWith));
       if (release.routes.length > routesMax)
         return reject(
           "too_many",
@@ -104,6 +105,14 @@ function fixedCountRefusal(world: World, { id, row }: Pick<Service, "id" | "row"
     );
   if (spec?.template.container?.sharesNetwork !== true || total <= 1) return null;
   return reject("conflict", `${name} shares its network, so it has one instance`, "scale the services in its network instead");
+}
+
+/** A service that goes back still shares its network, because its side containers cannot run without that. */
+function withPresentSharing(earlier: ServiceRelease, present: ServiceRelease | null): ServiceRelease {
+  if (present?.spec.template.container?.sharesNetwork !== true) return earlier;
+  const { spec } = earlier;
+  const container = { ...spec.template.container, sharesNetwork: true } as const;
+  return { ...earlier, inPlace: true, spec: { ...spec, template: { ...spec.template, container } } };
 }
 
 /** The release to go back to, which must have completed. After a restore into a new cluster no deployment is on record. */

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
+import { routings } from "../routing/state.ts";
 import { isStateful } from "../../scheduling/plan/careful-update.ts";
 import { hasFinished, isReady } from "../../workloads/placement/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
@@ -58,7 +59,7 @@ export function computeSides(world: World, service: Service): Sides {
   if (row === undefined || candidate === undefined) return only(stable);
   const isShared = stable?.workload === candidate.workload;
   if (row.state !== "rolling-back") {
-    const split = servesUnproven(row, stable, candidate) ? whole : row.split;
+    const split = servesUnproven(world, service, row, stable, candidate) ? whole : row.split;
     if (isShared || stable === undefined || staysDown(world, service, stable, row)) return { ...only(candidate), split };
     return { ...only(stable), running: [stable, candidate], split: effectiveSplit(split, stable, candidate) };
   }
@@ -75,12 +76,17 @@ export function computeSides(world: World, service: Service): Sides {
  * Whether the candidate gets all traffic while its instances still wait out `healthy_for`. Before a first release nobody serves, and a
  * rollback returns to a release that has served. The deployment's verdict waits as always, and the stable side stays until then.
  */
-function servesUnproven(row: DeploymentRow, stable: Side | undefined, { ready, size, workload }: Side): boolean {
+function servesUnproven(world: World, service: Service, row: DeploymentRow, stable: Side | undefined, candidate: Side): boolean {
+  const { ready, size, workload } = candidate;
   const { gate, split } = stepOf(row);
   if (phaseOf(row) !== "preparing" || gate || split !== whole) return false;
-  if (ready.length === 0) return false;
-  if (stable === undefined) return true;
-  return row.cause === "rollback" && stable.workload !== workload && ready.length >= size;
+  const mayServe = stable === undefined || (row.cause === "rollback" && stable.workload !== workload);
+  if (!mayServe || size === 0 || ready.length === 0) return false;
+  // Once it has the visitors, it keeps them while one instance is ready.
+  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === workload);
+  if (routed?.weight === whole && routed.instances.length > 0) return true;
+  const wasPausedFirst = row.state === "waiting" && ready.some(({ at }) => at > row.since);
+  return ready.length >= size && !wasPausedFirst;
 }
 
 /** A service that has taken its candidate while it was stopped starts without the earlier release, which must not meet a migration. */

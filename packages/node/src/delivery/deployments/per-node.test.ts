@@ -74,3 +74,9 @@ it("it cannot be scaled, and needs its feature level", async () => {
   expect(site.refusal({ type: "ScaleService", id: "web", total: 3, cause: "by hand" })).toContain("on each node");
   expect(siteAtLevel(7).refusal(site.command(blueprint(1)))).toContain("feature level 8");
 });
+
+it("a service that is replaced in place cannot lose per_node", async () => {
+  const site = await deployed();
+  const counted = blueprint(2).replace("per_node", "in_place");
+  expect(site.refusal(site.command(counted))).toContain("shop/web is replaced in place");
+});

@@ -89,6 +89,34 @@ describe("going back after completion", () => {
     expect([site.split(), site.deployment("web.3").state]).toEqual(["web-r2 100% ×4", "rolled-back"]);
   });
 
+  it.each([
+    ["before", "starting", "web-r2 100% ×4, web-r3 0% ×4"],
+    ["after", "running", "web-r2 0% ×4, web-r3 100% ×4"],
+  ] as const)("keeps its split when it is paused %s its instances are ready", async (_when, phase, split) => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2));
+    site.reportOf = () => ({ phase });
+    site.must("RevertService", "web", {});
+    await site.pass(3_000);
+    site.must("PauseDeployment", "web.3", {});
+    await site.pass(1_000);
+    site.reportOf = () => ({});
+    site.report("web-r3", { phase: "running" });
+    await site.pass(3_000);
+    expect(site.split()).toBe(split);
+  });
+
+  it("keeps its visitors while a further instance is not ready", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2));
+    site.must("RevertService", "web", {});
+    await site.pass(3_000);
+    site.reportOf = ({ row }) => (row.slot === "4" ? { phase: "starting" } : {});
+    site.must("ScaleService", "web", { total: 5, cause: "by hand" });
+    await site.pass(1_000);
+    expect(site.split()).toBe("web-r2 0% ×4, web-r3 100% ×4");
+  });
+
   it("deploys the release before, or a named one, in one switch", async () => {
     const site = await servingSite();
     expect(site.refusal({ type: "RevertService", id: "web" })).toBe("not_found: web has no earlier release");

@@ -81,3 +81,18 @@ it("nothing outside the application joins its network", async () => {
   await site.deploy(`name = "blog"\n${blueprint()}`);
   expect(site.show("blog-client").spec.template.container?.networkOf).toBe("blog-vpn");
 });
+
+it.each([
+  [["vpn"], "client ×1, vpn ×1"],
+  [["vpn", "client"], "client-r3 ×1, vpn ×1"],
+])("a rollback of %j takes the network from no side container", async (reverted, running) => {
+  const site = siteAtLevel(8);
+  for (const text of [container("client", "") + container("vpn", 'args = ["old"]'), blueprint()]) {
+    await site.deploy(text);
+    await loadAndWait(site);
+  }
+  for (const id of reverted) site.must("RevertService", id, {});
+  await loadAndWait(site);
+  expect([site.running(), site.deployment("vpn.3").state]).toEqual([running, "completed"]);
+  expect(site.show("vpn").spec.template.container).toMatchObject({ sharesNetwork: true, args: ["old"] });
+});
