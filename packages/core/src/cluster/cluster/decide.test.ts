@@ -181,7 +181,9 @@ describe("what members report", () => {
   it("is nothing operators or viewers may say", () => {
     for (const type of ["RecordCheckpoint", "RecordLeader", "RecordRefusals"])
       expect(registry.command(type)?.roles).toEqual(["member"]);
-    for (const noun of registry.nouns) for (const { roles } of noun.commands) expect(roles).not.toContain("viewer");
+    const ofViewers = registry.nouns.flatMap(({ commands }) => commands).filter(({ roles }) => roles.includes("viewer"));
+    // Their rules admit only a viewer who has the right to propose, or who withdraws their own proposal.
+    expect(ofViewers.map(({ type }) => type)).toEqual(["SubmitProposal", "RejectProposal"]);
     expect(registry.command("InitialiseCluster")?.roles).toEqual([operator.role]);
   });
 });
