@@ -20,6 +20,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { awaitMovedEntrance } from "./moved-entrance.ts";
 import { readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
@@ -110,7 +111,9 @@ async function replace(r: Replacing, connection: Connection) {
   await cluster.vacate(name, (record) => attemptOf(record) === attempt - 1, givenUp);
   // This records the new member number and drops `replaces`, which ends the replacement.
   await cluster.place(nodeOn(host, { name, member }, attempt), host);
+  const hasMoved = await awaitMovedEntrance(api, { name, from: row.address, to: node.address }, wait.say);
   await noteLostVolumes(r, api, name);
+  if (!hasMoved) r.shell.err(`warning: the entrance of ${name} is still listed at its old address; see: aether why ${name}\n`);
   return { name, host: host.name, address: node.address, member };
 }
 
