@@ -87,6 +87,7 @@ const descriptions: Readonly<Record<string, Describe>> = {
 const neverBackedUp: readonly LooseEnd[] = [
   { what: "all people but you", command: "aether operator add NAME" },
   { what: "the login provider, if there was one", command: "aether operator oidc set --help" },
+  { what: "the trust rules of pipelines, if there were any", command: "aether operator trust set --help" },
   { what: "join tokens, if there were any", command: "aether agent token create" },
 ];
 
