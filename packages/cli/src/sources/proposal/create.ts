@@ -21,6 +21,9 @@ export const run: Run = async (call, shell) => {
         `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
         "set it first: aether secret set NAME -",
       );
+    // The approver does not see the warning, and an empty password may open a database to all.
+    const unset = projects.flatMap(({ warnings }) => warnings).find((text) => text.includes("uses a variable that is not set"));
+    if (unset !== undefined) throw usage(unset, "for a password, any value will do: the cluster keeps its secret");
     if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
     const explainUpload = (error: unknown): never => {
       const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);
