@@ -201,6 +201,16 @@ export const suites: readonly Suite[] = [
     ],
   },
   {
+    name: "team",
+    about: "a pipeline breaks an application, an assistant proposes the fix, and a person approves it",
+    process: ["packages/cli/src/journey/team.process.test.ts"],
+    covers: [
+      ...["core", "node", "cli"].flatMap((name) => [`packages/${name}/src/sources`, `packages/${name}/src/identity`]),
+      "packages/node/page/views/proposals.tsx",
+      "scripts/build",
+    ],
+  },
+  {
     name: "dashboard",
     about: "the dashboard in a browser",
     process: [
