@@ -163,4 +163,12 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
     write("shop.mjs", "// Another program.");
     await expect(propose(blueprint("GBP", "other"))).rejects.toThrow("a proposal uploads nothing");
   });
+
+  it("cannot propose an empty password by a variable that is not set", async () => {
+    const db = { image: `127.0.0.1:1/db@sha256:${"a".repeat(64)}`, environment: { DB_PASSWORD: "${DB_PASS}" } };
+    const file = write("compose.yaml", JSON.stringify({ name: "store", services: { db } }));
+    const ended = await runAsAssistant(`proposal create ${file} --reason because`);
+    expectExit(ended, exit.usage);
+    expect(ended.stderr).toContain("any value will do");
+  });
 });
