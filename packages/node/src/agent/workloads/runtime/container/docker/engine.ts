@@ -92,7 +92,10 @@ export class DockerEngine implements Engine {
 
   async #launch(task: Task, inputs: Inputs, imageId: string, joining: Promise<void>): Promise<void> {
     const name = containerName(task);
-    const { CgroupDriver } = await readDaemon();
+    const { CgroupDriver, DockerRootDir = "" } = await readDaemon();
+    // Only volumes are refused, so that an upgrade stops none of the node's other containers.
+    if (DockerRootDir.startsWith("/var/snap/") && task.template.volumes.length > 0)
+      throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
     const image = await readImageConfig(imageId);
     const binds = [
       ...listBinds(task, inputs),
@@ -199,8 +202,6 @@ async function readDaemon(): Promise<Daemon> {
   for (const [mode, text] of Object.entries(unsupportedModes))
     if (daemon.SecurityOptions?.some((option) => option.startsWith(`name=${mode}`)) === true)
       throw new Error(`${text} is not supported; install podman`);
-  if (daemon.DockerRootDir?.startsWith("/var/snap/") === true)
-    throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
   if (daemon.CgroupVersion !== "2" || !["systemd", "cgroupfs"].includes(daemon.CgroupDriver))
     throw new Error("Docker does not use cgroup v2; install 20.10 or later");
   return daemon;
