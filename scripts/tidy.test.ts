@@ -56,6 +56,7 @@ describe("source files", () => {
         file === "packages/cli/src/journey/testing/cloud/smoke.ts" ||
         file === "packages/cli/src/journey/testing/walk/main.ts" ||
         file === "packages/cli/src/monitoring/alerts/testing/site.mjs" ||
+        file === "packages/cli/src/journey/testing/price-list.mjs" ||
         file === "packages/cli/src/metal/lab/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
         /^packages\/node\/page\/(console|views)\//.test(file) ||

@@ -15,7 +15,7 @@ afterEach(tearDown);
 it("a command stream outlasts a request that takes five seconds to arrive", { timeout: 60_000 }, async () => {
   const upgrades = makeUpgrades();
   const call = { caller: { role: "operator", name: "test" } } as Call;
-  const deps = { node: "n1", leader: () => null, registry: { command: () => undefined } } as unknown as StreamDeps;
+  const deps = { node: "n1", leader: () => null, gateway: {}, registry: { command: () => undefined } } as unknown as StreamDeps;
   const server = createServer(serverTls(await material("n1")));
   server.on("upgrade", (request, socket, head) => upgrades.stream(request, socket, head, call, deps));
   await once(server.listen(0, "127.0.0.1"), "listening");
