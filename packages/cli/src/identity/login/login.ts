@@ -34,7 +34,7 @@ interface Choices extends RequestedGrant {
 
 export const run: Run = async (call, shell) => {
   const given = parseChoices(call);
-  const rule = parseTrustRule(call);
+  const rule = parseTrustRule(call, given);
   const { endpoints, pins, again } = await resolveTarget(call, shell);
   const wanted = call.text("name") ?? again?.name;
   if (wanted !== undefined) await checkName(shell.home, wanted);
@@ -88,11 +88,11 @@ function parseChoices(call: Invocation): Choices {
 }
 
 /** Undefined for the login of a person. */
-function parseTrustRule(call: Invocation): string | undefined {
+function parseTrustRule(call: Invocation, choices: Choices): string | undefined {
   const rule = call.text("rule");
   const hint = "use the line that an operator gets from: aether operator trust list";
   if (call.switched("ci") !== (rule !== undefined)) throw usage("--ci and --rule need each other", hint);
-  const hasChoices = Object.values(parseChoices(call)).some((choice) => choice !== undefined);
+  const hasChoices = Object.values(choices).some((choice) => choice !== undefined);
   if (rule !== undefined && (hasChoices || call.switched("device") || call.switched("browser")))
     throw usage("--ci excludes --device, --browser, --port, --role, --app and --tenant", hint);
   return rule;
