@@ -2,29 +2,12 @@
 import type { Rights } from "@aether/core/internal/identity/scope/patterns";
 import type { Invocation, Flag } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
+import { texts } from "../../base/terminal/flags.ts";
 
 export const rightsFlags: readonly Flag[] = [
-  {
-    name: "app",
-    kind: "text",
-    many: true,
-    placeholder: "NAME",
-    about: "only for this application; a final * matches any ending",
-  },
-  {
-    name: "host",
-    kind: "text",
-    many: true,
-    placeholder: "HOST",
-    about: "with --app: files may also route this host, or those of *.DOMAIN",
-  },
-  {
-    name: "secret",
-    kind: "text",
-    many: true,
-    placeholder: "PATH",
-    about: "with --app: files may also name this secret; a final * matches any ending",
-  },
+  texts("app", "NAME", "only for this application; a final * matches any ending"),
+  texts("host", "HOST", "with --app: files may also route this host, or those of *.DOMAIN"),
+  texts("secret", "PATH", "with --app: files may also name this secret; a final * matches any ending"),
   { name: "propose", kind: "switch", about: "may read and propose changes, but make none" },
 ];
 
