@@ -90,14 +90,8 @@ function claimSecrets({ registry, world, after, scope }: Claimant, { spec, route
 }
 
 /** The cluster's login opens the images of other applications too. */
-function claimImage(
-  { world, scope }: Claimant,
-  {
-    spec: {
-      template: { image },
-    },
-  }: Part,
-): readonly Claim[] {
+function claimImage({ world, scope }: Claimant, { spec }: Part): readonly Claim[] {
+  const { image } = spec.template;
   const [login] = loginPathsOf(image, null);
   if (login === undefined || grantsSecret(scope, login) || (sealedAt(world, login) ?? storeFor(world, login)) === undefined)
     return [];
