@@ -113,8 +113,7 @@ export function scopeRefusal(world: World, caller: Identity, image: string, tena
   const login = loginPath(host, undefined);
   const isPublic = publicRegistries.includes(host) && (sealedAt(world, login) ?? storeFor(world, login)) === undefined;
   // Anybody can deploy an image of any host by its digest, so its use counts only where an operator has stored a login.
-  const isOwn =
-    sealedAt(world, login) !== undefined && listImages(world, caller, undefined).some((each) => isSameRepository(each, image));
+  const isOwn = sealedAt(world, login) !== undefined && isRepositoryInUse(world, caller, image, undefined);
   if (tenant === undefined && (isPublic || isOwn || grantsSecret(scope, login))) return null;
   return reject(
     "forbidden",
@@ -125,7 +124,7 @@ export function scopeRefusal(world: World, caller: Identity, image: string, tena
 
 /** The check of an image is a command, which may hold a password. A viewer reads it only where a visible spec would show it anyway. */
 function viewerRefusal(world: World, caller: Identity, image: string, tenant: string | undefined): Rejection | null {
-  if (caller.role !== "viewer" || listImages(world, caller, tenant).some((each) => isSameRepository(each, image))) return null;
+  if (caller.role !== "viewer" || isRepositoryInUse(world, caller, image, tenant)) return null;
   return reject(
     "forbidden",
     "a viewer reads the settings of a private image only if a workload runs one of its repository",
@@ -133,10 +132,12 @@ function viewerRefusal(world: World, caller: Identity, image: string, tenant: st
   );
 }
 
-const listImages = (world: World, caller: Identity, tenant: string | undefined): readonly string[] =>
-  [...worldFor(world, caller).all(workloads)].flatMap(({ row: { spec } }) =>
-    spec.tenant === tenant ? (repositoryOf(spec.template.image) ?? []) : [],
-  );
+/** Whether a workload that the caller sees has an image of the same repository. */
+const isRepositoryInUse = (world: World, caller: Identity, image: string, tenant: string | undefined): boolean =>
+  [...worldFor(world, caller).all(workloads)].some(({ row: { spec } }) => {
+    const repository = repositoryOf(spec.template.image);
+    return spec.tenant === tenant && repository !== undefined && isSameRepository(repository, image);
+  });
 
 function isSameRepository(one: string, other: string): boolean {
   const first = parseImageName(one);
