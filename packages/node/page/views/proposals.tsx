@@ -10,11 +10,12 @@ import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { FitWarnings } from "../parts/fit-warnings.tsx";
 import { consentToAll, StakesList } from "../parts/stakes.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Tone } from "../text/tones.ts";
-import { counted, openingCase, sentenceCase } from "../text/words.ts";
+import { openingCase, sentenceCase } from "../text/words.ts";
 
 interface Listed {
   readonly proposals: ProposalSummary[];
@@ -148,12 +149,7 @@ const Warnings = ({ of: { warnings, fit } }: { readonly of: ProposedPlan }) => (
     {warnings.map((warning) => (
       <Callout tone="warn" text={warning} />
     ))}
-    {fit.waiting.map(({ name, placed, instances, reasons }) => (
-      <Callout
-        tone="warn"
-        text={`${name} would wait: ${placed} of ${counted(instances, "instance")} would find a node. ${reasons.join("; ")}`}
-      />
-    ))}
+    <FitWarnings of={fit} />
   </>
 );
 

@@ -13,6 +13,7 @@ import { aether } from "../../text/command.ts";
 import { counted, cut, openingCase } from "../../text/words.ts";
 import { notifyOfFailure, problemOfWrite, SameCommand } from "../action.tsx";
 import { Callout, Failure, Loaded } from "../basics.tsx";
+import { FitWarnings } from "../fit-warnings.tsx";
 import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
 import { Download, Patch } from "../patch.tsx";
 import { consentToAll, StakesList } from "../stakes.tsx";
@@ -154,12 +155,7 @@ function PlanDetails({
       ))}
       {changes.length > 50 && <p>And {counted(changes.length - 50, "more change")}.</p>}
       {faults.length === 0 && <StakesList stakes={plan.stakes} />}
-      {fit.waiting.map(({ name, placed, instances, reasons }) => (
-        <Callout
-          tone="warn"
-          text={`${name} would wait: ${placed} of ${counted(instances, "instance")} would find a node. ${reasons.join("; ")}`}
-        />
-      ))}
+      <FitWarnings of={fit} />
       {fit.waiting.length === 0 && fit.instances > 0 && (
         <p class="quiet">There are nodes for {counted(fit.instances, "instance")}.</p>
       )}
