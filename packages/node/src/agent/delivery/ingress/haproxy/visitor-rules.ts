@@ -81,7 +81,7 @@ function trustHeader(name: keyof typeof forwardedPatterns): string {
 }
 
 /** `withOptions` in layout.ts writes the row that these rules take apart. */
-export const optionRules = ({ httpsPort }: EntranceSettings, checksHashes = false): string => cfg`
+export const optionRules = ({ httpsPort }: EntranceSettings, checksHashes: boolean): string => cfg`
   # A row with options is HTTPS|HOST|PREFIX|ROW, which a gate may follow.
   http-request set-var(txn.options) var(txn.pool) if { var(txn.pool) -m sub | }
   http-request set-var(txn.pool) var(txn.options),field(4,|)
