@@ -12,7 +12,8 @@ import { findOwnerNode } from "./shared-network.ts";
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
   // A side container follows the owner of its network.
-  if ((findOwnerNode(world, workload.row.spec) ?? row.node) !== row.node) return true;
+  const ownerNode = findOwnerNode(world, workload.row.spec);
+  if (ownerNode !== undefined && ownerNode !== row.node) return true;
   return row.moving || !mayKeepWork(world, row.node, workload.row.spec.constraints);
 }
 
