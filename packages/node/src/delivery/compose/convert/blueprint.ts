@@ -201,12 +201,13 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
   const isGlobal = scalarText(mode) === "global";
   if (mode !== undefined && !isGlobal && scalarText(mode) !== "replicated")
     c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, 'give it a workload file, with type = "job"');
+  const getsNewKeys = !runsAsBefore(c, service) && c.network?.supports("processSettings") !== false;
   return {
     instances: instances && Number(instances),
     per_node: isGlobal || undefined,
     ...convertListening(c, take, service, mentioned),
     restart: convertRestart(c, take),
-    labels: runsAsBefore(c, service) || c.network?.supports("processSettings") === false ? undefined : { [converterLabel]: "8" },
+    labels: getsNewKeys ? { [converterLabel]: "8" } : undefined,
   };
 }
 
