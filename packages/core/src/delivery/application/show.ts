@@ -16,7 +16,7 @@ import { showInstanceProgress } from "./instance-progress.ts";
 import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
-import { computeSides, type Side, type Sides } from "./sides.ts";
+import { computeSides, hasAllTraffic, type Side, type Sides } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
@@ -186,8 +186,7 @@ function showProving(world: World, service: Service, { deployment, candidate, sp
   const healthyMs = deployment?.row.rollout.healthyMs ?? 0;
   if (candidate === undefined || healthyMs === 0 || candidate.size === 0 || candidate.ready.length < candidate.size) return {};
   const proving = `${candidate.ready.length} of ${candidate.size} ready, and must stay so for ${healthyMs / 1_000} s`;
-  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === candidate.workload);
-  const serves = split === whole && routed?.weight === whole && routed.instances.length > 0 && isConfirmed(world, service.id);
+  const serves = split === whole && hasAllTraffic(world, service, candidate) && isConfirmed(world, service.id);
   if (!serves) return { reason: proving };
   const [address] = routeAddresses(world, candidate.release.routes);
   return { split, reason: address === undefined ? proving : `${proving}; it serves at ${address}` };

@@ -83,10 +83,15 @@ function servesUnproven(world: World, service: Service, row: DeploymentRow, stab
   const mayServe = stable === undefined || (row.cause === "rollback" && stable.workload !== workload);
   if (!mayServe || size === 0 || ready.length === 0) return false;
   // Once it has the visitors, it keeps them while one instance is ready.
-  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === workload);
-  if (routed?.weight === whole && routed.instances.length > 0) return true;
+  if (hasAllTraffic(world, service, candidate)) return true;
   const wasPausedFirst = row.state === "waiting" && ready.some(({ at }) => at > row.since);
   return ready.length >= size && !wasPausedFirst;
+}
+
+/** By the stored routing, which the entrances may not have confirmed yet. */
+export function hasAllTraffic(world: World, service: Service, { workload }: Side): boolean {
+  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === workload);
+  return routed?.weight === whole && routed.instances.length > 0;
 }
 
 /** A service that has taken its candidate while it was stopped starts without the earlier release, which must not meet a migration. */
