@@ -15,6 +15,8 @@ interface HashedUser {
 }
 
 const usersMax = 100;
+/** MD5 with a salt of one character. */
+const hashCharsMin = 27;
 /** What htpasswd writes. */
 const passwordHash = /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/;
 /** Caddy's bcrypt has the cost 14, and takes over a second. Each further step doubles that. */
@@ -51,6 +53,8 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
 /** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash. */
 function parseHashedUser(line: string): HashedUser | undefined {
   const [, user = "", written = ""] = /^([^:]+):([^:]*)/.exec(line) ?? /^\s*(\S+)\s+(\S+)\s*$/.exec(line) ?? [];
+  // A short password such as $$1$$pass is no hash in another spelling.
+  if (written.length < hashCharsMin && !passwordHash.test(written)) return undefined;
   // Older Caddyfiles have bcrypt in Base64, and the labels of a Compose file have each $ twice.
   const plain = /^JDJ[A-Za-z0-9+/]{77}$/.test(written) ? atob(written) : written.trim().replaceAll("$$", "$");
   return passwordHash.test(plain) ? { user: user.trim(), hash: plain } : undefined;

@@ -49,3 +49,8 @@ it("a flood of guesses holds up neither known visitors nor another site", async 
   expect(await Promise.race([Promise.all(guesses), Promise.resolve(atOtherSite)])).toBe("right");
   expect(await fromElsewhere).toBe("wrong");
 });
+
+it("a plain password that begins like a hash with doubled $ stays a password", () => {
+  expect(read("ann:$$1$$pass").digests).toHaveLength(1);
+  expect(read(`ann:$$6$$salt$$${"a".repeat(86)}`)).toHaveProperty("fault");
+});
