@@ -4,6 +4,7 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { membersBehind } from "../../base/members/lagging.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -35,6 +36,10 @@ export const run: Run = async (call, shell) => {
       shell.err("warning: they may have more tokens; run this again\n");
     const added = await stillAddedBy(name, connection, shell.home);
     if (added.length > 0) shell.err(`note: ${name} has added ${added.join(", ")}, who keep their access until you revoke them\n`);
+    // A rule records no author, so all are named.
+    const { rules = [] } = (await orNull(clientOf(connection.api).trustRules.list())) ?? {};
+    if (rules.length > 0)
+      shell.err(`note: these trust rules stay, whoever has set them: ${rules.map((rule) => rule.name).join(", ")}\n`);
     if (login !== undefined)
       shell.err("note: they can log in again while the provider has them in a group with a role, or a trust rule admits them\n");
     if (pending.length > 0) shell.err("note: a member that is down or cut off learns of it when it catches up\n");

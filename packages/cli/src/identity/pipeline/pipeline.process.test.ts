@@ -62,6 +62,9 @@ it("a job of Actions deploys under the name of its commit and run, until its rul
   expectExit(await job.run("deploy", preview, "--name", "shop-pr-12", "--lifetime", "7d", "--wait"), exit.done);
   expectExit(await job.run("app", "expire", "shop-pr-12", "--yes"), exit.done);
 
+  await aether(`operator add former --file ${operator.folder}/former.pem`);
+  expect((await operator.succeed("operator", "revoke", "former")).stderr).toMatch(/trust rules stay.*: ci/);
+
   expect(await aether("operator trust remove ci --yes")).toContain("ended 1 login");
   expect((await job.run("app", "list")).stderr).toContain("has ended");
 }, 240_000);
