@@ -147,8 +147,8 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
   });
 
   it("proposes and approves by command too, where data needs consent and a rival becomes stale", async () => {
-    const propose = async (text: string): Promise<string> => {
-      const ended = await runAsAssistant(`proposal create ${write("shop.toml", text)} --reason because`);
+    const propose = async (text: string, flags = ""): Promise<string> => {
+      const ended = await runAsAssistant(`proposal create ${write("shop.toml", text)} --reason because ${flags}`.trim());
       return findId(ended.stdout + ended.stderr);
     };
     await expect.poll(() => aether("app deployment show web.3"), patiently).toContain("completed");
@@ -160,6 +160,11 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
     await expect(aether(`proposal approve ${rival} --yes`)).rejects.toThrow("is stale");
     expectExit(await runAsAssistant(`proposal reject ${rival}`), exit.done);
     expect(await aether("proposal list --all")).toMatch(new RegExp(`${rival} +rejected.*${moving} +approved`, "s"));
+    const copy = await propose(
+      blueprint("GBP", "other").replace('{ path = "/" }', '{ path = "/${env:app.name}" }'),
+      "--name shop-copy",
+    );
+    await expect(aether(`proposal approve ${copy} --yes`)).rejects.toThrow(/would share the secret shop\/key.*--confirm-copy/s);
     write("shop.mjs", "// Another program.");
     await expect(propose(blueprint("GBP", "other"))).rejects.toThrow("a proposal uploads nothing");
   });

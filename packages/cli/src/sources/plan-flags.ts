@@ -1,6 +1,6 @@
 /** The argument and the flags of the commands that plan files. */
 import type { Flag } from "../base/terminal/command.ts";
-import { text } from "../base/terminal/flags.ts";
+import { text, texts } from "../base/terminal/flags.ts";
 import { composeFlags } from "../delivery/compose/commands.ts";
 
 export const files = {
@@ -11,6 +11,7 @@ export const files = {
 } as const;
 export const stage = text("stage", "NAME", "of the blueprints that have stages");
 export const copyName = text("name", "NAME", "of the one blueprint, in place of its own; other files are left out");
+export const confirmCopy = texts("confirm-copy", "KEY", "agree to a sharing or a change of stage");
 
 export const planFlags: readonly Flag[] = [
   text("owner", "NAME", "it owns these objects from now on"),

@@ -28,7 +28,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   const refusal = planRefusal(id, row, plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());
   if (refusal !== null) return answer(null, refusal);
 
-  const { changes, fit, stakes } = plan;
+  const { changes, fit, stakes, questions } = plan;
   const missingSecrets = noteMissingSecrets(world, changes.flatMap(listSpecs), listGeneratedSecrets(changes), caller);
   const shown = {
     changes: changes.map(describeChange),
@@ -36,6 +36,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
     notes: [...plan.notes, ...noteOwner(row.request), ...missingSecrets],
     fit,
     ...(stakes && { stakes }),
+    ...(questions && { questions }),
   };
   return answer(shown, approverRefusal(world, id, row, caller));
 }

@@ -1,7 +1,7 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { confirmVolume, detach, tableAndJson, text, texts, timeout } from "../../base/terminal/flags.ts";
+import { confirmVolume, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 import { composeFlags } from "../../delivery/compose/commands.ts";
-import { copyName, files, planFlags, stage } from "../../sources/plan-flags.ts";
+import { confirmCopy, copyName, files, planFlags, stage } from "../../sources/plan-flags.ts";
 
 export const applyCommands: readonly CommandSpec[] = [
   {
@@ -36,7 +36,7 @@ export const applyCommands: readonly CommandSpec[] = [
       text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
       ...planFlags,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
-      texts("confirm-copy", "KEY", "agree to a sharing or a change of stage"),
+      confirmCopy,
       confirmVolume,
       { ...detach, about: "do not follow workloads and deployments" },
       timeout("how long to follow a workload, a deployment or a member without progress"),

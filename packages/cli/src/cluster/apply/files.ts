@@ -1,7 +1,5 @@
 /** `aether apply FILE…`. */
-import { formatConfirmFlags } from "@aether/core/internal/delivery/copies/questions";
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
-import type { Plan } from "@aether/core/internal/sources/apply/shapes";
 import { declaresNothing } from "@aether/core/internal/sources/file/read";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -9,15 +7,15 @@ import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-sta
 import { confirm, confirmOnTerminal } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readAllFiles, type Files } from "../../sources/files.ts";
 import { commitPlan, followChanges, makePlan, parsePlanFlags, withPlans } from "../../sources/plan.ts";
+import { requireAnswers, requireFreePorts } from "../../sources/plan-checks.ts";
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
 import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
 import { applyFleetFiles } from "./fleet-files.ts";
-import { commitWithSecrets, requireFreePorts } from "./projects.ts";
+import { commitWithSecrets } from "./projects.ts";
 
 export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
@@ -87,16 +85,4 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   printResult(call, shell, result, summarisePlan(made, written));
   if (written !== null && !call.switched("detach")) await followChanges(plan.changes, written, session);
   return exit.done;
-}
-
-/** `--yes` does not say that a copy may use another's data. A person at a terminal reads the questions among the warnings. */
-function requireAnswers({ questions = [] }: Pick<Plan, "questions">, call: Invocation, shell: Shell): void {
-  const open = questions.filter(({ key }) => !call.texts("confirm-copy").includes(key));
-  if (open.length === 0 || (shell.inIsTerminal && !call.switched("yes"))) return;
-  const hint = `if that is what you want, add --yes ${printable(formatConfirmFlags(open))}`;
-  throw new Failure(
-    exit.rejected,
-    `--yes alone does not agree to this: ${printable(open.map(({ text }) => text).join("; "))}`,
-    hint,
-  );
 }

@@ -1,6 +1,6 @@
 import type { CommandSpec, Group } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
-import { files, planFlags } from "../plan-flags.ts";
+import { confirmCopy, files, planFlags } from "../plan-flags.ts";
 
 export const proposalGroup: Group = { path: ["proposal"], summary: "Changes that wait for a person's approval" };
 
@@ -17,7 +17,7 @@ export const proposalCommands: readonly CommandSpec[] = [
       "See docs/guides/sources/proposals.md.",
     examples: [{ line: "aether proposal create blueprint.toml --reason 'web needs more memory'", about: "" }],
     args: [files],
-    flags: [{ ...reason, about: "why, for the person who approves", required: true }, ...planFlags],
+    flags: [{ ...reason, about: "why, for the person who approves", required: true }, ...planFlags, yes],
     outputs: tableAndJson,
     load: () => import("./create.ts"),
   },
@@ -45,7 +45,7 @@ export const proposalCommands: readonly CommandSpec[] = [
     about: "The cluster refuses the author, a program, and a plan that has become stale.",
     examples: [{ line: "aether proposal approve 5f3a9c1e", about: "" }],
     args: [id],
-    flags: [yes, confirmVolume, detach, timeout("how long to follow a workload or a deployment without progress")],
+    flags: [yes, confirmCopy, confirmVolume, detach, timeout("how long to follow a workload or a deployment without progress")],
     outputs: tableAndJson,
     load: review("approve"),
   },

@@ -6,6 +6,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { readAllFiles } from "../files.ts";
 import { hasUploads } from "../pin.ts";
 import { makePlan } from "../plan.ts";
+import { requireFreePorts } from "../plan-checks.ts";
 import { submitProposal, withProposals } from "./requests.ts";
 import { formatSubmission } from "./text.ts";
 
@@ -15,7 +16,9 @@ export const run: Run = async (call, shell) => {
   const files = await readAllFiles(call, shell);
   if (files.clusters.length > 0) throw usage("a cluster's own file cannot be proposed", "name the other files");
   return withProposals(call, shell, async (connection) => {
-    const { request, plan, projects, changedSecrets } = await makePlan(files, { connection, call, shell });
+    const made = await makePlan(files, { connection, call, shell });
+    const { request, plan, projects, changedSecrets } = made;
+    requireFreePorts(made);
     if (changedSecrets.length > 0)
       throw usage(
         `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
@@ -24,6 +27,7 @@ export const run: Run = async (call, shell) => {
     // The approver does not see the warning, and an empty password may open a database to all.
     const unset = projects.flatMap(({ warnings }) => warnings).find((text) => text.includes("uses a variable that is not set"));
     if (unset !== undefined) throw usage(unset, "for a password, any value will do: the cluster keeps its secret");
+    for (const project of projects) await project.confirmEmptyStart(call.switched("yes"));
     if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
     const explainUpload = (error: unknown): never => {
       const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);

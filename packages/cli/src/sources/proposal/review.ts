@@ -11,6 +11,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { followChanges } from "../plan.ts";
+import { requireAnswers } from "../plan-checks.ts";
 import { planTimeoutMs, readProposal, withProposals } from "./requests.ts";
 import { formatProposal } from "./text.ts";
 
@@ -49,6 +50,7 @@ export const approve: Run = (call, shell) =>
     if (refusal !== null) throw refused({ ...refusal, message: printable(refusal.message) });
     if (plan === null) throw new Failure(exit.rejected, `proposal ${id} is ${state} already`, "see: aether proposal list");
 
+    requireAnswers(plan, call, shell);
     const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call));
     await confirm(shell, "this applies the plan in your name", call.switched("yes"));
     const written = await clientOf(connection.api).proposals.approve(id, once({ body: consent, timeoutMs: planTimeoutMs }));

@@ -1,5 +1,6 @@
 /** The routes of proposals. Those that make a plan have handlers in the daemon. */
 import * as Schema from "effect/Schema";
+import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -32,6 +33,7 @@ const ProposedPlan = Struct({
   notes: List(Text),
   fit: Fit,
   stakes: Schema.optionalKey(StakesShape),
+  questions: CopyPlan.fields.questions,
 });
 export type ProposedPlan = typeof ProposedPlan.Type;
 
