@@ -13,7 +13,7 @@ import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
 import { instanceLine, nextText, stateLine, stuckText } from "./text.ts";
-import { giveUpIfUnrunnable } from "./unrunnable.ts";
+import { formatUnfitNodes, giveUpIfUnrunnable } from "./unrunnable.ts";
 import { publishedPortLines } from "./published-ports.ts";
 
 export interface Following {
@@ -160,6 +160,7 @@ async function conclude(
     const isUnserved = service !== null && service.routes.length > 0 && service.addresses.length === 0;
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
     const workload = service === null ? null : await orNull(readWorkload(connection.api, one.workload));
+    if (workload !== null) shell.err(formatUnfitNodes(workload));
     const ports = workload === null ? [] : publishedPortLines(workload);
     // Scripts take the address from the last line.
     shell.out(

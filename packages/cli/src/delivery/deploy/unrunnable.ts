@@ -75,6 +75,9 @@ export async function giveUpIfUnrunnable(
   const reasons = shown?.waiting?.reasons ?? [];
   // A release in place shares its workload with the instances that it is to replace.
   if (shown === null || shown.instances.some(({ revision }) => revision === shown.revision) || reasons.length === 0) return;
+  // With `per_node` the reasons are those of single nodes, and the others may still be loading the release.
+  const unfitCount = reasons.reduce((sum, { nodes }) => sum + nodes, 0);
+  if (shown.spec.type === "daemon" && unfitCount < shown.desired) return;
   const hints = await Promise.all(reasons.map(async ({ reason }) => remedyFor(reason) ?? (await oversized(api, reason, shown))));
   if (hints.includes(undefined)) return;
   await clientOf(api).deployments.rollback(id, once({ body: { reason: "no node can run it" } }));
@@ -97,4 +100,10 @@ async function oversized(api: Api, reason: string, { spec }: WorkloadShown): Pro
   return tooSmall.length === names.length
     ? `no node has that much ${reason}: lower it in the blueprint; see: aether node top`
     : undefined;
+}
+
+/** A release with `per_node` completes without the nodes that cannot run it. */
+export function formatUnfitNodes({ name, spec, waiting }: WorkloadShown): string {
+  if (spec.type !== "daemon" || waiting === null) return "";
+  return `warning: ${name} does not run on every node: ${printable(waiting.reasons.map(({ text }) => text).join("; "))}\n`;
 }

@@ -7,9 +7,10 @@ import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { floorOf, type Settings } from "../release/release.ts";
+import { floorOf, totalMax, type Content, type Settings } from "../release/release.ts";
 import { ServiceDeclared, ServiceScaled, type Sizing } from "./events.ts";
 import type { Service, ServiceRow } from "./state.ts";
+import { countWanted } from "./per-node.ts";
 
 type Size = Omit<typeof ServiceScaled.Type, "type" | "v" | "id" | "cause">;
 
@@ -44,10 +45,23 @@ export const hasSize = (row: ServiceRow, { total, floor, before }: Size): boolea
 /** The events that return a service to the stable release's size after a rollback. None while a deployment may still complete. */
 export function sizeReturned(world: World, { id, row }: Service): readonly DomainEvent[] {
   if (row.before === undefined || deploymentsOf(world, id, "open").some((each) => isForward(each.row.state))) return [];
-  const { application, tenant, stage } = row;
   const { total, floor, settings } = stableSizing(row);
-  return [
-    ServiceDeclared.of(id, { application, tenant, stage, settings }),
-    ServiceScaled.of(id, { total, floor, cause: "the release was taken back" }),
-  ];
+  return [declareSettings(id, row, settings), ServiceScaled.of(id, { total, floor, cause: "the release was taken back" })];
 }
+
+/** A rollback keeps the number of instances. With `per_node` that number is not stored, so a rollback from or to it has to convert. */
+export function resizeForRollback(
+  world: World,
+  { id, row }: Pick<Service, "id" | "row">,
+  earlier: Content,
+): readonly DomainEvent[] {
+  if (row.stable === null || row.stable.spec.type === earlier.spec.type) return [];
+  const nodeCount = countWanted(world, id, row.stable.spec, 1);
+  const instances = Math.min(Math.max(nodeCount, 1), totalMax);
+  const settings = { instances, minAvailable: null, rollout: row.settings.rollout };
+  const size = { total: instances, floor: floorOf(settings), before: stableSizing(row) };
+  return [declareSettings(id, row, settings), ServiceScaled.of(id, { ...size, cause: "the rollback changes per_node" })];
+}
+
+const declareSettings = (id: string, { application, tenant, stage, shortName }: ServiceRow, settings: Settings): DomainEvent =>
+  ServiceDeclared.of(id, { application, tenant, stage, settings, ...(shortName !== undefined && { shortName }) });

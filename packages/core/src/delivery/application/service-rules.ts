@@ -20,7 +20,7 @@ import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
 import { isOwn } from "./deployment-retention.ts";
 import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
-import { hasSize } from "./resizing.ts";
+import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 
@@ -78,9 +78,9 @@ export const serviceRules = [
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
       const jobs =
         validateRelease(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
-      return "rejected" in jobs
-        ? jobs
-        : { events: [DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
+      if ("rejected" in jobs) return jobs;
+      const resized = resizeForRollback(world, { id, row }, release);
+      return { events: [...resized, DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
     }),
   ),
   commands.RemoveService.decidedBy((world, { id }, context) => {

@@ -12,6 +12,7 @@ import { hasFinished, isReady } from "../../workloads/placement/instances.ts";
 import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service, ServiceRow } from "./state.ts";
 import { isWithinSlots, listExpectedNodes } from "./per-node.ts";
+import { isPassedOver } from "../../scheduling/plan/unfit-node.ts";
 
 export interface Side {
   readonly release: ServiceRelease;
@@ -142,7 +143,7 @@ export const isStoppedIn = (service: ServiceRow, slot: string): boolean =>
 function computeSide(world: World, service: Service, release: ServiceRelease, wanted: number): Side {
   const side = computeSideOfSize(world, service, release, wanted);
   if (release.spec.type !== "daemon") return side;
-  const expected = listExpectedNodes(world, service.id, release.spec);
+  const expected = listExpectedNodes(world, service.id, release.spec).filter((node) => !isPassedOver(world, service.id, node));
   const nodes = new Set(expected.filter((node) => !isStoppedIn(service.row, node)));
   // A release that no node has tried must not count as complete.
   const size = expected.length === 0 ? side.size : nodes.size;

@@ -17,6 +17,7 @@ import { isReady, type Instance, type Workload } from "../../workloads/placement
 import { isBudgetHeldByDrain, isOnDrainingNode } from "./leaving-node.ts";
 import { doStopsUseBudget, minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { isSlotStopped } from "../../workloads/workload/state.ts";
+import { isPassedOver } from "./unfit-node.ts";
 
 export type TakeDownCause = "update" | "restart" | "move";
 
@@ -208,7 +209,8 @@ function isDown(world: World, workload: Workload, { slot, inSpec, placements, ac
   const staysOnLostNode = active.some(({ row }) => row.stay === true && placementPresence(world, row) === "lost");
   if (staysOnLostNode) return false;
   // A daemon's slot is the name of its node. The instance counts only while that node is on duty and in contact.
-  if (workload.row.spec.type === "daemon") return findCandidate(world, slot)?.unavailable === null;
+  if (workload.row.spec.type === "daemon")
+    return findCandidate(world, slot)?.unavailable === null && !isPassedOver(world, workload.id, slot);
   return true;
 }
 

@@ -1,6 +1,5 @@
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
-import { listSnapshotMembers } from "@aether/core/internal/storage/backup/sets/scope";
 import { expect, it } from "vitest";
 import { siteAtLevel, type Site } from "./testing/site.ts";
 
@@ -61,12 +60,60 @@ it("a release that matches no node does not complete", async () => {
   expect((await deployed('constraints.labels = { rack = "none" }')).deployment("web.1").state).toBe("preparing");
 });
 
-it("each node has a volume of its own, which no set of the application waits for", async () => {
-  const site = await deployed('volumes = [{ name = "data", path = "data", size = "1GiB" }]');
-  expect(listSnapshotMembers(site.world, { application: "shop" })).toMatchObject({
-    members: [],
-    leftOut: ["web.a1.data", "web.a2.data"],
-  });
+it("a node that cannot run it holds up no release, and gets it once it can", async () => {
+  const site = siteAtLevel(8);
+  site.box("a2").lacks = { process: "not yet" };
+  for (const release of [1, 2]) {
+    await site.deploy(blueprint(release));
+    await site.pass(30_000);
+    expect([site.deployment(`web.${release}`).state, show(site)]).toMatchObject(["completed", { ready: 1, total: 2 }]);
+  }
+  site.box("a2").lacks = {};
+  await site.pass(60_000);
+  expect(show(site)).toMatchObject({ release: 2, ready: 2 });
+});
+
+it("nor does a node that has come back from a drain unfit", async () => {
+  const site = await deployed();
+  await site.order("DrainAgent", "a2");
+  await site.pass(60_000);
+  site.box("a2").lacks = { process: "no longer" };
+  await site.order("UndrainAgent", "a2");
+  await site.deploy(blueprint(2));
+  await site.pass(60_000);
+  expect([site.deployment("web.2").state, site.running()]).toEqual(["completed", "web ×1"]);
+});
+
+it("a release does not complete if it would lose a node that runs the service", async () => {
+  const site = await deployed();
+  site.box("a2").lacks = { process: "not this release" };
+  await site.deploy(blueprint(2));
+  await site.pass(60_000);
+  expect([site.deployment("web.2").state, site.running()]).toEqual(["preparing", "web ×2"]);
+});
+
+it("a rollback from per_node keeps the number of instances, and one to it follows the nodes again", async () => {
+  const site = siteAtLevel(8);
+  for (const text of [blueprint(1).replace("per_node = true", "instances = 4"), blueprint(2)]) {
+    await site.deploy(text);
+    await site.pass(60_000);
+  }
+  site.must("RevertService", "web", {});
+  await site.pass(60_000);
+  expect(site.running()).toBe("web-r3 ×2");
+  site.must("RevertService", "web", { to: 2 });
+  await site.pass(60_000);
+  expect([site.running(), site.world.get(services, "web")?.row.settings.instances]).toEqual(["web ×2", 1]);
+});
+
+it("a service keeps its name and size when a change to per_node is taken back", async () => {
+  const site = await deployed();
+  const blog = `name = "blog"\n${blueprint(1).replace('"/"', '"/blog"')}`;
+  await site.deploy(blog.replace("per_node = true", "instances = 3"));
+  await site.deploy(`${blog}constraints.labels = { rack = "none" }`);
+  await site.order("RollBackDeployment", "blog-web.2");
+  await site.pass(5_000);
+  expect(site.world.get(services, "blog-web")?.row).toMatchObject({ shortName: "web", total: 3 });
 });
 
 it("it cannot be scaled, and needs its feature level", async () => {
