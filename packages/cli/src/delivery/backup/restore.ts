@@ -9,7 +9,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
-import { formatRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { prepareWait } from "../../storage/volume/await-users.ts";
 import { chooseSet } from "./choose.ts";
 
@@ -72,7 +72,7 @@ async function chooseSnapshot(target: Target, snapshot: string): Promise<Choice>
   const shown = await readSnapshots(target);
   const { at, volumes, obstacle } = findSnapshot(target, shown, snapshot);
   refuseBy(obstacle);
-  const plan = formatRestorePlan(shown.volumes) + formatLeftOutDisks(shown);
+  const plan = formatSetRestorePlan(shown.volumes, volumes) + formatLeftOutDisks(shown);
   return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan };
 }
 
@@ -84,11 +84,12 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
   const origin = found.madeFor === undefined ? "" : `, made for the application ${printable(found.madeFor)}`;
   // Choosing the backup may have read the repository for the first time, so the volumes' last backups are asked for again.
   const known = await readSets(target);
+  const volumes = found.volumes.map(({ volume }) => volume);
   return {
     source: { backup: found.id },
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
-    volumes: found.volumes.map(({ volume }) => volume),
-    plan: formatRestorePlan(known.volumes) + leftOutText(known, "the restore does not change"),
+    volumes,
+    plan: formatSetRestorePlan(known.volumes, volumes) + leftOutText(known, "the restore does not change"),
   };
 }
 

@@ -24,4 +24,4 @@ export const formatLeftOutDisks = ({ leftOut }: SnapshotsShown): string =>
   leftOut.length === 0
     ? ""
     : `warning: the snapshot lacks ${leftOut.join(", ")}; for machines, see: aether workload snapshot --help, ` +
-      `and for per_node: aether volume snapshot --help\n`;
+      `and for per_node on absent or too many nodes: aether volume snapshot --help\n`;

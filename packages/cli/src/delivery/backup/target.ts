@@ -20,6 +20,7 @@ import {
 } from "../../storage/volume/backup-api.ts";
 import { activityText } from "../../storage/volume/backup-text.ts";
 import { fullNameOfService, readServices, servicesNamed } from "../deploy/targets.ts";
+import { whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 export interface Target extends Session {
   readonly application: string;
@@ -108,9 +109,7 @@ export function findCause(jobs: readonly JobShown[]): string | undefined {
 export const countText = ({ length }: readonly unknown[]): string => (length === 1 ? "1 volume" : `${length} volumes`);
 
 export const leftOutText = ({ leftOut }: SetsShown, consequence: string): string =>
-  leftOut.length === 0
-    ? ""
-    : `warning: ${consequence} ${leftOut.join(", ")}, which no [backup] covers, or which are backed up one by one\n`;
+  leftOut.length === 0 ? "" : `warning: ${consequence} ${leftOut.join(", ")}, ${whyLeftOut}\n`;
 
 export const partialHint = (name: string): string =>
   `restore again: aether app restore ${name}; or start the instances on the data as it is: aether app restore ${name} --accept-partial`;

@@ -116,7 +116,9 @@ function listAwaitedVolumes(world: World, job: VolumeJobRow, path: string): read
   const application = scopeOfVolume(world, job.volume)?.application;
   if (application === undefined) return others;
   const { members, leftOut } = listMembers(world, { application });
-  const awaited = new Set([...members.map(({ volume }) => volume), ...(isCovered(world, job.volume) ? [] : leftOut)]);
+  // A backup may lack the volume of one node, which must not keep a restored database from its password.
+  const required = members.filter(({ isOfNode }) => isOfNode !== true);
+  const awaited = new Set([...required.map(({ volume }) => volume), ...(isCovered(world, job.volume) ? [] : leftOut)]);
   const applicationOf = (id: string) => scopeOfVolume(world, id)?.application ?? world.get(volumes, id)?.row.keptFor;
   return others.filter((id) => awaited.has(id) || applicationOf(id) !== application);
 }

@@ -9,6 +9,7 @@ import { Callout, Card, Empty, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
 import { rowTools } from "../guards.tsx";
 import { holdsText, RestoreApplication } from "./restore.tsx";
+import { whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 const nouns = ["volume-backup", "volume-job", "volume", "workload"];
 
@@ -30,7 +31,7 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
   return (
     <Card title="Backups" tools={[undo !== null && <RestoreApplication name={name} undo />, backUp]}>
       {restoring.length > 0 && <Restoring jobs={restoring} />}
-      {leftOut.length > 0 && <Callout tone="warn" text={`No [backup] covers ${cut(leftOut.join(", "), 200)}.`} />}
+      {leftOut.length > 0 && <Callout tone="warn" text={`Backups lack ${cut(leftOut.join(", "), 200)}, ${whyLeftOut}.`} />}
       <Table
         label="Backups, the newest first"
         rows={backups.toReversed()}

@@ -1,6 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { formatRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { formatSetRestorePlan, planUndo, whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";
 import { aether } from "../../text/command.ts";
@@ -28,14 +28,14 @@ export function RestoreApplication(props: Props) {
       apply={({ source }) => request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }) } })}
       done="The restore has begun."
     >
-      {({ sets, source }) => (
+      {({ sets, source, plan }) => (
         <>
           <p>
             This replaces the data of {name} with {source.what} <Time at={source.at} exact />, and stops its instances meanwhile.
           </p>
-          <PlanLines lines={(undo ? planUndo(sets).plan : formatRestorePlan(sets.volumes)).split("\n")} />
+          <PlanLines lines={plan.split("\n")} />
           {!undo && sets.leftOut.length > 0 && (
-            <Callout tone="warn" text={`The restore does not change ${sets.leftOut.join(", ")}, which no [backup] covers.`} />
+            <Callout tone="warn" text={`The restore does not change ${sets.leftOut.join(", ")}, ${whyLeftOut}.`} />
           )}
           <TypedName name={name} />
         </>
@@ -49,7 +49,7 @@ async function readPlan({ name, backup, undo }: Props) {
   const hint = aether`app backup list ${name} --refresh`;
   if (undo === true) {
     if (sets.undo === null) throw failure("the data that a restore has replaced is no longer there", hint);
-    return { sets, source: { ...sets.undo, what: "what it held until" } };
+    return { sets, plan: planUndo(sets).plan, source: { ...sets.undo, what: "what it held until" } };
   }
   if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
   const found = sets.backups.findLast(
@@ -57,7 +57,9 @@ async function readPlan({ name, backup, undo }: Props) {
   );
   if (found === undefined) throw failure(`no backup of ${name} is known`, hint);
   if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
-  return { sets, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
+  const restored = found.volumes.map(({ volume }) => volume);
+  const plan = formatSetRestorePlan(sets.volumes, restored);
+  return { sets, plan, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
 }
 
 export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {

@@ -22,6 +22,7 @@ import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, 
 import {
   listKnownSets,
   listMembers,
+  listReplacedBy,
   membersMax,
   servicesOf,
   type KnownSet,
@@ -66,8 +67,14 @@ export function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseMember
     if (members.length > membersMax)
       return reject("too_large", `${name} has more than ${membersMax} volumes`, "name one service at a time");
     if (members.length > 0) return rule(world, command, context, members);
-    if (listMembers(world, scope).leftOut.length === 0)
-      return reject("conflict", `${name} has no volume`, "see: aether volume list");
+    const { leftOut } = listMembers(world, scope);
+    if (leftOut.length === 0) return reject("conflict", `${name} has no volume`, "see: aether volume list");
+    if (leftOut.some((volume) => isCovered(world, volume)))
+      return reject(
+        "conflict",
+        `the volumes of ${name} are on nodes that are away, or are more than ${membersMax}`,
+        "take them one by one; see: aether volume list",
+      );
     return reject(
       "conflict",
       `no volume of ${name} has a repository`,
@@ -117,8 +124,8 @@ function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
 function listRestored(world: World, command: typeof RestoreApplication.Type): readonly Member[] {
   if (command.undo === true) return listUndoMembers(world, listSnapshotMembers(world, scopeOf(command)).members, command.backup);
   const { members, unfilled } = listMembers(world, scopeOf(command));
-  const known = listKnownSets(world, unfilled).find(({ id }) => id === command.backup);
-  return [...members, ...unfilled.filter(({ volume }) => known?.backups.has(volume) === true)];
+  const known = listKnownSets(world, members, unfilled).find(({ id }) => id === command.backup);
+  return [...listReplacedBy(known, members), ...unfilled.filter(({ volume }) => known?.backups.has(volume) === true)];
 }
 
 function listAllVolumes(world: World, command: ScopedCommand): readonly Member[] {

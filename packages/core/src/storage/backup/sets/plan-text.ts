@@ -11,6 +11,17 @@ export function formatRestorePlan(volumes: SetsShown["volumes"]): string {
   return lines.join("") + formatPlannedSecrets(volumes.map(({ restorePlan }) => restorePlan));
 }
 
+/** The same for a backup or a snapshot that has the volumes `restored`. It may lack those of nodes that were away, or have joined since. */
+export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: readonly string[]): string {
+  const plan = formatRestorePlan(volumes.filter(({ volume }) => restored.includes(volume)));
+  const unchanged = volumes.map(({ volume }) => volume).filter((volume) => !restored.includes(volume));
+  if (unchanged.length === 0) return plan;
+  return `${plan}warning: the restore has no data for ${unchanged.join(", ")}, and changes nothing there\n`;
+}
+
+/** Follows the names of the volumes that are left out. */
+export const whyLeftOut = "which no [backup] covers, or which are of per_node on absent or too many nodes";
+
 export function planUndo({ undo, volumes: planned, leftOut }: SetsShown): {
   readonly volumes: readonly string[];
   readonly plan: string;

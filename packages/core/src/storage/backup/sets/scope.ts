@@ -14,6 +14,8 @@ import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf, resolveBackupPolicy } from "../target.ts";
+import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
+import { isResponding } from "../../failover/volume-failover.ts";
 
 export interface Scope {
   readonly application: string;
@@ -27,13 +29,15 @@ export interface Member {
   readonly owner?: { readonly service: string; readonly instances: number };
   /** Only jobs write to it. */
   readonly isOfJob?: true;
+  /** It is one node's volume of a service with `per_node`. Nodes come and go, so a set is whole without it. */
+  readonly isOfNode?: true;
 }
 
 interface Membership {
   readonly members: readonly Member[];
   /** The volumes of jobs that have not run in this cluster. No backup takes them, and a restore fills those that its set has. */
   readonly unfilled: readonly Member[];
-  /** The volumes that no backup policy covers, those of a service with `per_node`, and the disks of machines. */
+  /** The volumes that no backup policy covers, those of `per_node` that cannot take part now, and the disks of machines. */
   readonly leftOut: readonly string[];
 }
 
@@ -66,8 +70,11 @@ export function listMembers(world: World, scope: Scope, takesPart = isCovered): 
   const all = [...ofServices, ...jobs.flatMap(volumesOfJob).filter(({ volume }) => !idsOfServices.has(volume))];
   const distinct = [...new Map(all.map((member) => [member.volume, member])).values()];
   const isUnfilled = ({ volume, isOfJob }: Member): boolean => isOfJob === true && world.get(volumes, volume)?.row.used !== true;
-  const { covered = [], others = [] } = Object.groupBy(distinct, ({ volume }) =>
-    takesPart(world, volume) && !isOfOneNode(world, volume) ? "covered" : "others",
+  // Neither a node that is away nor a large pool may leave the other services without a set. Schedules back such volumes up alone.
+  const canJoin = ({ volume, isOfNode }: Member): boolean =>
+    isOfNode !== true || (distinct.length <= membersMax && isOnWorkingNode(world, volume));
+  const { covered = [], others = [] } = Object.groupBy(distinct, (member) =>
+    takesPart(world, member.volume) && canJoin(member) ? "covered" : "others",
   );
   return {
     members: covered.filter((member) => !isUnfilled(member)),
@@ -84,7 +91,10 @@ function volumesOfRelease(world: World, service: Service, { id, row }: Workload)
     const first = volumeIdOf(id, "0", entry);
     if (isApplicationVolume(world, first)) return [{ volume: first }];
     if (row.spec.type === "daemon")
-      return world.by(volumes, "workload", id).flatMap((each) => (each.row.wanted === "kept" ? { volume: each.id } : []));
+      return world
+        .by(volumes, "workload", id)
+        .filter((each) => each.row.wanted === "kept" && each.id === volumeIdOf(id, slotOf(each.id), entry))
+        .map((each) => ({ volume: each.id, isOfNode: true }));
     return Array.from({ length: owner.instances }, (_, slot) => ({ volume: volumeIdOf(id, String(slot), entry), owner }));
   });
 }
@@ -96,9 +106,12 @@ function volumesOfJob({ id, row }: Workload): readonly Member[] {
   );
 }
 
-/** The own volumes of a service with `per_node` are backed up one by one. In a set, each node that is away would fail the whole. */
-const isOfOneNode = (world: World, volume: string): boolean =>
-  specOfVolume(world, volume)?.type === "daemon" && !isApplicationVolume(world, volume);
+function isOnWorkingNode(world: World, volume: string): boolean {
+  const node = slotOf(volume);
+  const spec = specOfVolume(world, volume);
+  if (spec === undefined || world.get(volumes, volume)?.row.used !== true) return false;
+  return isResponding(world, node) && mayKeepWork(world, node, spec.constraints);
+}
 
 const hasFiles = (world: World, volume: string): boolean => specOfVolume(world, volume)?.template.kind !== "vm";
 
@@ -124,6 +137,10 @@ export function listKnownSets(world: World, members: readonly Member[], unfilled
   });
 }
 
+/** The members whose data the restore of this set replaces. An unknown set is refused later, by its name. */
+export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: readonly Member[]): readonly Member[] =>
+  members.filter(({ volume, isOfNode }) => isOfNode !== true || known === undefined || known.backups.has(volume));
+
 /** `listParts` gives a volume's backups, or its snapshots. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
   members: readonly Member[],
@@ -145,7 +162,7 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
       const isAddedSince = ({ volume, owner }: Member): boolean =>
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
       const missing = members
-        .filter((member) => !backups.has(member.volume) && !isAddedSince(member))
+        .filter((member) => !backups.has(member.volume) && member.isOfNode !== true && !isAddedSince(member))
         .map(({ volume }) => volume);
       return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };
     },

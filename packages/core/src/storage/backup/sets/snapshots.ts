@@ -11,7 +11,7 @@ import { listSnapshots } from "../target.ts";
 import { RevertApplication, SnapshotApplication } from "./commands.ts";
 import { captureRefusal, nameOf, requestRestores, resizedRefusal, restoreRefusal, scopeOf, withMembers } from "./decide.ts";
 import { explainUnfit, requestJob, setIdOf } from "./jobs.ts";
-import { assembleSets, listSnapshotMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
+import { assembleSets, listReplacedBy, listSnapshotMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
 
 type SnapshotCommand = Omit<typeof SnapshotApplication.Type, "type">;
 type KnownSnapshot = KnownSet<Snapshot> & { readonly name: string };
@@ -67,8 +67,9 @@ function decideRevert(world: World, command: SnapshotCommand, context: DecideCon
   // The restore would wait for a silent node, and no instance could start meanwhile.
   const unfit = explainUnfit(world, members);
   if (unfit !== null) return reject("conflict", unfit, `for its backups: aether app backup list ${name}`);
-  const refusal = snapshotRefusal(world, scope, known) ?? restoreRefusal(world, scope, members);
-  return refusal ?? requestRestores(world, context, members, () => ({ kind: "rollback", name: known.name }));
+  const replaced = listReplacedBy(known, members);
+  const refusal = snapshotRefusal(world, scope, known) ?? restoreRefusal(world, scope, replaced);
+  return refusal ?? requestRestores(world, context, replaced, () => ({ kind: "rollback", name: known.name }));
 }
 
 /** Why this snapshot cannot be restored into the scope as it is now, or null. */

@@ -16,12 +16,13 @@ export function findUndo(world: World, members: readonly Member[]): SetsShown["u
 
 /** The volumes that must go back together. */
 export function listUndoMembers(world: World, members: readonly Member[], restore: string): readonly Member[] {
-  return members.filter(({ volume, isOfJob }) => {
+  return members.filter(({ volume, isOfJob, isOfNode }) => {
     if (canUndo(world, volume, restore)) return true;
     // A job's volume may have got its first data from the restore, or after it.
     if (isOfJob === true) return false;
-    // Only the restore of a snapshot changes a volume without backups.
-    return isCovered(world, volume) || world.get(volumeJobs, `${volume}.${restore}`) !== undefined;
+    // Only the restore of a snapshot changes a volume without backups, and a backup may lack the volume of a node.
+    const isInEachRestore = isCovered(world, volume) && isOfNode !== true;
+    return isInEachRestore || world.get(volumeJobs, `${volume}.${restore}`) !== undefined;
   });
 }
 

@@ -1,0 +1,62 @@
+/** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { formatSetRestorePlan } from "@aether/core/internal/storage/backup/sets/plan-text";
+import type { VolumeJob } from "@aether/core/internal/storage/job/state";
+import { expect, it } from "vitest";
+import { blueprint, Shop } from "./testing/shop.ts";
+
+const logs = `[[services]]\nname = "logs"\ncommand = ["run"]\ncpu = 0.1\nper_node = true
+constraints.nodes = ["a1", "a3"]\nvolumes = [{ name = "spool", path = "spool", size = "1GiB" }]\n`;
+const listSpools = (jobs: readonly VolumeJob[]): readonly string[] =>
+  jobs
+    .map(({ row }) => row.volume)
+    .filter((volume) => volume.startsWith("logs."))
+    .toSorted();
+
+async function deployed(): Promise<Shop> {
+  const site = new Shop();
+  site.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+  await site.deploy(blueprint() + logs);
+  await site.pass(20_000);
+  return site;
+}
+
+async function addNode(site: Shop): Promise<void> {
+  site.join("a3");
+  site.reportAgent("a3", { level: 8 });
+  await site.pass(5_000);
+}
+
+it("the volume of each node is backed up and restored with the application", async () => {
+  const site = await deployed();
+  await addNode(site);
+  const jobs = await site.restoreUntilSwap(await site.backUp());
+  expect([listSpools(jobs), site.running()]).toEqual([["logs.a1.spool", "logs.a3.spool"], ""]);
+  await site.finishSwaps(jobs);
+  expect(site.running()).toContain("logs ×2");
+});
+
+it("a node that is away holds up no backup and no restore, and is named", async () => {
+  const site = await deployed();
+  await addNode(site);
+  const backup = await site.backUp();
+  await site.contact("a3", "lost");
+  await site.backUp();
+  expect(site.sets()).toMatchObject({ leftOut: ["logs.a3.spool"], backups: [{ missing: [] }, { missing: [] }] });
+  const jobs = await site.restoreUntilSwap(backup);
+  await site.finishSwaps(jobs);
+  expect([listSpools(jobs), site.sets().restoring]).toEqual([["logs.a1.spool"], []]);
+});
+
+it("a node that has joined since a backup keeps its data through the restore and its undo", async () => {
+  const site = await deployed();
+  const backup = await site.backUp();
+  await addNode(site);
+  const jobs = await site.restoreUntilSwap(backup);
+  expect(listSpools(jobs)).toEqual(["logs.a1.spool"]);
+  const restored = jobs.map(({ row }) => row.volume);
+  expect(formatSetRestorePlan(site.sets().volumes, restored)).toContain("no data for logs.a3.spool,");
+  await site.finishSwaps(jobs);
+  await site.order("RestoreApplication", "shop", { backup: site.sets().undo?.id, undo: true });
+  expect(listSpools(site.open("rollback"))).toEqual(["logs.a1.spool"]);
+});
