@@ -7,12 +7,14 @@ import type { World } from "../../kernel/world.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { underPolicies } from "../../workloads/workload/policies.ts";
 import { fewServicesMax, servicesMax } from "../deployment/events.ts";
-import type { DeclaredService } from "../release/release.ts";
+import type { DeclaredService, ServiceRelease } from "../release/release.ts";
 import { bindBlueprint, type BoundBlueprint, type BoundService } from "./bind-blueprint.ts";
 import type { DeployApplication } from "./commands.ts";
 import { services } from "./state.ts";
 import { bindVolumes } from "./volume-binding.ts";
 import { findNetworkSharingFault } from "../release/shared-networks.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
@@ -30,7 +32,7 @@ export function admitBlueprint(world: World, context: DecideContext, given: Depl
   if (refusal !== null) return refusal;
   const command = bindBlueprint(world, context.actor, written, context.authorScope);
   if ("rejected" in command) return command;
-  const unfit = limitRefusal(world, command) ?? networkSharingRefusal(command);
+  const unfit = limitRefusal(world, command) ?? networkSharingRefusal(command) ?? omittedSideRefusal(world, command);
   if (unfit !== null) return unfit;
 
   const constrained: BoundService[] = [];
@@ -87,6 +89,29 @@ function networkSharingRefusal({ services: declared, jobs = [] }: BoundBlueprint
   ];
   const [fault] = parts.flatMap((part) => findNetworkSharingFault(part, parts) ?? []);
   return fault === undefined ? null : reject("invalid", fault.message, fault.hint);
+}
+
+/** A service that the blueprint lacks runs on. A side container cannot, if its owner stops sharing its network or leaves the pool. */
+function omittedSideRefusal(world: World, { id: application, services: declared, prunes }: BoundBlueprint): Rejection | null {
+  if (prunes === true) return null;
+  const specs = new Map(declared.map(({ name, content }) => [name, content.spec]));
+  const losesNetwork = ({ spec }: ServiceRelease): boolean => {
+    const owner = specs.get(spec.template.container?.networkOf ?? "");
+    if (owner === undefined) return false;
+    return owner.template.container?.sharesNetwork !== true || owner.constraints.pool !== spec.constraints.pool;
+  };
+  for (const { id, row } of world.by(services, "application", application)) {
+    if (specs.has(id) || row.removing) continue;
+    const releases = [row.stable, ...deploymentsOf(world, id, "open").map((deployment) => deployment.row.release)];
+    if (!releases.some((release) => release !== null && losesNetwork(release))) continue;
+    const name = fullNameOf(world, id);
+    return reject(
+      "conflict",
+      `${name} is not in the file, and would lose the network that it runs in`,
+      `put it back, or first: aether app remove ${name}`,
+    );
+  }
+  return null;
 }
 
 /** The limits are checked only if the blueprint adds a service. */

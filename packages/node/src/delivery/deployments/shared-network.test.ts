@@ -96,3 +96,14 @@ it.each([
   expect([site.running(), site.deployment("vpn.3").state]).toEqual([running, "completed"]);
   expect(site.show("vpn").spec.template.container).toMatchObject({ sharesNetwork: true, args: ["old"] });
 });
+
+it("a blueprint that omits a side container cannot take its network, until that is removed", async () => {
+  const site = await deployedOnFirstNode();
+  const deployOwner = (keys: string, fields = {}) =>
+    site.refusal(site.command(container("vpn", keys), { dryRun: true, ...fields }));
+  expect(deployOwner("")).toContain("shop/client is not in the file, and would lose the network");
+  expect(deployOwner('share_network = true\npool = "other"')).toContain("would lose the network");
+  expect([deployOwner("share_network = true"), deployOwner("", { prunes: true })]).toEqual(["accepted", "accepted"]);
+  await site.order("RemoveService", "client");
+  expect(deployOwner("")).toBe("accepted");
+});
