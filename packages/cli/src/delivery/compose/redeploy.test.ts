@@ -6,6 +6,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 
 interface Cluster {
   readonly featureLevel?: number;
@@ -17,6 +18,8 @@ interface Cluster {
   /** What `web` runs with: the paths of its read-only copies, and the bytes that each of its volumes holds. */
   readonly copies?: readonly string[];
   readonly volumes?: Readonly<Record<string, number>>;
+  readonly hostname?: string;
+  readonly state?: "running" | "removed" | "purged";
 }
 
 function playCluster({
@@ -27,25 +30,37 @@ function playCluster({
   routes = [],
   labels = {},
   memoryLimitBytes,
+  hostname,
+  state = "running",
 }: Cluster): Api {
   const template = {
     resources: {},
     ports: [],
+    mounts: [],
     memoryLimitBytes,
     volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
-    container: { assets: copies.map((path) => ({ path })) },
+    container: { hostname, assets: copies.map((path) => ({ path })) },
   };
   const page = {
     index: 1,
-    services: [{ name: "web", application: "shop", fullName: "shop/web", routes, sides: [{ workload: "web" }] }],
+    services:
+      state === "running"
+        ? [{ name: "web", application: "shop", fullName: "shop/web", routes, sides: [{ workload: "web" }] }]
+        : [],
     volumes: Object.entries(volumes).map(([name, usedBytes]) => ({
       id: `web.0.${name}`,
       fullName: `shop/web.0.${name}`,
       usedBytes,
+      workload: "web",
     })),
   };
   const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template, labels } };
-  return { call: async () => answer, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
+  const call = async (...request: readonly unknown[]) => {
+    if (state === "purged" && JSON.stringify(request).includes("/workloads/"))
+      throw new Failure(exit.notFound, "", "", "not_found");
+    return answer;
+  };
+  return { call, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
 }
 
 async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<string, string>> = {}, flag = "") {
@@ -244,4 +259,21 @@ it("ulimits restart no service that runs without them, and are left out for a te
     { featureLevel: 7, labels },
   ])
     expect((await deployWeb(keys, cluster)).told).toContain("ulimits is left out");
+});
+
+describe("hostname, over the volume of a removed service,", () => {
+  const keys = "hostname: rabbit, volumes: [conf:/conf]";
+  const removed = { featureLevel: 8, volumes: { conf: 100 }, state: "removed" } as const;
+
+  it("is taken only if that service had one", async () => {
+    const { web, told } = await deployWeb(keys, removed);
+    expect([web.hostname, told]).toEqual([undefined, expect.stringContaining("hostname is left out")]);
+    expect((await deployWeb(keys, { ...removed, hostname: "rabbit" })).web.hostname).toBe("rabbit");
+  });
+
+  it("needs a decision if nothing is known of that service", async () => {
+    const purged = { ...removed, state: "purged" } as const;
+    await expect(deployWeb(keys, purged)).rejects.toThrow("under another host name");
+    expect((await deployWeb(`${keys}, x-aether: { hostname: rabbit }`, purged)).web.hostname).toBe("rabbit");
+  });
 });

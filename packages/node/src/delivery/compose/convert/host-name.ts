@@ -12,19 +12,18 @@ export function convertHostName(c: Conversion, service: Node, name: string, dest
   const hostname = textAt(service, "hostname");
   if (!Schema.is(OwnName)(hostname) || c.network?.supports("hostNames") === false || hasHostNetwork(c, service)) return {};
   const { place } = c.open(service, "service")("hostname") ?? service;
-  const running = destination.running?.get(name);
-  if (running === undefined && destination.volumes.some(({ own }) => own?.service === name))
-    c.note(
-      "changed",
-      place,
-      `${name} has a volume from before, and Aether up to 0.7.0 left hostname out`,
-      "if the data is that old and stored by host name, remove the key",
-    );
-  if (running === undefined || running.container?.hostname !== undefined || "hostname" in overridesOf(service))
-    return { hostname };
-  if (running.volumes.length + running.mounts.length === 0 && !runsAsBefore(c, service)) return { hostname };
+  const earlier = destination.running?.get(name) ?? destination.removed?.get(name);
+  if (earlier === undefined || "hostname" in overridesOf(service)) return { hostname };
   // Releases up to 0.7.0 left the key out. RabbitMQ and others keep their data under the host name, and would start empty with a new one.
-  const message = `${place.key} is left out, since the service runs under another name, which its data may have`;
-  c.note("changed", place, message, `to change it, add x-aether: {hostname: ${hostname}}`);
+  const override = `add x-aether: {hostname: ${hostname}}`;
+  if (earlier === "purged") {
+    const message = `${name} has a volume from before, whose data may be stored under another host name`;
+    c.note("refused", place, message, `if Aether 0.7.0 or earlier first deployed it, remove hostname; otherwise ${override}`);
+    return {};
+  }
+  if (earlier.container?.hostname !== undefined) return { hostname };
+  if (earlier.volumes.length + earlier.mounts.length === 0 && !runsAsBefore(c, service)) return { hostname };
+  const message = `${place.key} is left out, since the service has run under another name, which its data may have`;
+  c.note("changed", place, message, `to change it, ${override}`);
   return {};
 }

@@ -15,6 +15,8 @@ export interface Destination {
   readonly isTenant?: boolean;
   /** What the services and jobs run with now, by the names that the blueprint gives them. */
   readonly running?: ReadonlyMap<string, Template>;
+  /** What the removed services last ran with, if they have left data. */
+  readonly removed?: ReadonlyMap<string, Template | "purged">;
   /** Filled binds are read-only copies, as up to 0.6.0, because the project is refused with their volumes. */
   readonly needsCopies?: boolean;
 }
@@ -24,6 +26,8 @@ export interface StoredVolume {
   readonly name: string;
   readonly sizeBytes?: number | undefined;
   readonly usedBytes?: number | undefined;
+  /** The id of the workload that has written to it last. */
+  readonly workload?: string | undefined;
   /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
   readonly own?: { readonly service: string; readonly from: string };
 }
@@ -45,17 +49,20 @@ export function listStoredVolumes(
     readonly deleting: boolean;
     readonly sizeBytes?: number;
     readonly usedBytes?: number;
+    readonly workload?: string;
   }[],
   { application: formerApplication = application, parts = [] }: Renames = {},
 ): readonly StoredVolume[] {
   const hasVolumes = volumes.some(({ fullName }) => fullName?.startsWith(`${application}/`));
   const prefix = `${hasVolumes ? application : formerApplication}/`;
-  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes, usedBytes }): StoredVolume[] => {
+  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes, usedBytes, workload }): StoredVolume[] => {
     if (deleting || !fullName.startsWith(prefix)) return [];
     const [first = "", slot, name] = fullName.slice(prefix.length).split(".");
-    if (name === undefined) return [{ name: first, sizeBytes, usedBytes }];
+    if (name === undefined) return [{ name: first, sizeBytes, usedBytes, workload }];
     const service = parts.find(({ from }) => from === first)?.to ?? first;
-    return slot === "0" ? [{ name, sizeBytes, usedBytes, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
+    return slot === "0"
+      ? [{ name, sizeBytes, usedBytes, workload, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }]
+      : [];
   });
 }
 

@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import { siteAtLevel } from "../../../delivery/deployments/testing/site.ts";
+import { readClusterState } from "./cluster-state.ts";
+
+const queue = `[[services]]\nname = "queue"\nimage = "registry.test/a@sha256:${"0".repeat(64)}"\nhostname = "rabbit"\n`;
+
+it.each([
+  ["its own", `${queue}volumes = [{ name = "data", path = "/data", size = "1GiB" }]`],
+  ["a shared", `${queue}volumes = [{ name = "data", path = "/data" }]\n[[volumes]]\nname = "data"\nsize = "1GiB"`],
+])("the host name of a removed service is known while %s volume is kept", async (_whose, text) => {
+  const site = siteAtLevel(8);
+  const readRemoved = () => readClusterState(site.world, { name: "blog", tenant: undefined }).removed;
+  await site.deploy(queue.replace("rabbit", "namesake"));
+  await site.deploy(`name = "blog"\n${text}`);
+  expect(readRemoved().size).toBe(0);
+  await site.order("RemoveService", "blog-queue");
+  await site.pass(60_000);
+  expect(readRemoved().get("queue")).toMatchObject({ container: { hostname: "rabbit" } });
+});
