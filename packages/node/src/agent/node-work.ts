@@ -267,13 +267,14 @@ export class NodeWork implements Work {
     this.#sessions.endForMigrations();
     this.#moves.obey(orders);
     this.#bridged.sync();
-    if (!orders.settled) return;
-    this.#options.artifacts.keepOnly(keptArtifactsOf(view, this.#supervisor.tasks));
+    if (orders.settled) this.#options.artifacts.keepOnly(keptArtifactsOf(view, this.#supervisor.tasks));
   }
 
   takeBroadcast(changes: Changes): void {
     this.names.take(changes);
     this.privatePorts.take(changes);
+    // A start may wait for a service that has just become ready. Its own poll would cost up to a second for each link of a chain.
+    this.#supervisor.wakeStarting();
   }
 
   observe(): ReturnType<Work["observe"]> {

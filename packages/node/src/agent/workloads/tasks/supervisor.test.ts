@@ -18,6 +18,16 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
+it("a start that waits for a service goes on when it is woken, ahead of its next poll", async () => {
+  node.awaitedService = "db";
+  await node.show(placed());
+  expect(node.runs()).toBe(false);
+  node.awaitedService = undefined;
+  node.supervisor.wakeStarting();
+  await pass();
+  expect(node.starts).toEqual([0]);
+});
+
 it("tells at once that a task has let go of what it held", async () => {
   let held = 0;
   node.onChange = () => void (held = node.supervisor.tasks.length);

@@ -147,6 +147,11 @@ export class Supervisor implements Work {
     return { running, states };
   }
 
+  /** Has the tasks that have not started yet check again what they wait for. */
+  wakeStarting(): void {
+    for (const runner of this.#runners.values()) if (runner.record.report.phase === "starting") runner.wake();
+  }
+
   /** Stops a running task, which has then failed. */
   evict(id: string, message: string): void {
     this.#runners.get(id)?.evict(message);
@@ -286,6 +291,6 @@ export class Supervisor implements Work {
 
   #wakeWaiting(): void {
     this.#deleteVolumes();
-    for (const runner of this.#runners.values()) if (runner.record.report.phase === "starting") runner.wake();
+    this.wakeStarting();
   }
 }

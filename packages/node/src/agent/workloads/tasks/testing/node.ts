@@ -28,6 +28,7 @@ export class Node {
   health = works;
   readiness = works;
   launch = works;
+  awaitedService: string | undefined;
   isPaused = false;
   onChange = (): void => undefined;
   prepare: Runtime["prepare"] = works;
@@ -117,6 +118,7 @@ export class Node {
           artifacts: {},
           volumes: {},
         }),
+        awaitedService: () => this.awaitedService,
         renew: async (task) => task,
         inputsOf: async () => noInputs,
         release: works,
