@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { saveImage } from "../../testing/image-archive.ts";
 import { buildImage } from "./build-image.ts";
-import { buildForNodes, expectProcessor, readArchiveSettings } from "./image-processors.ts";
+import { buildForNodes, expectProcessor, readArchiveSettings, readBuiltProcessors } from "./image-processors.ts";
 
 const working = 'case $1 in save) echo layers >"${2#--output=}";; esac';
 
@@ -82,4 +82,8 @@ it("refuses an image that no node can run, by the names of both processors", asy
   await expect(runOn(["x64"])).rejects.toThrow("web.tar is for arm64, and the nodes of its pool have amd64");
   expect([await runOn(["x64", "arm64"]), await runOn(["arm64"])]).toEqual([["arm64"], undefined]);
   await runOn(["x64"], { processors: ["amd64"] });
+});
+
+it("a built image names its processor, whichever nodes are known", async () => {
+  expect(await readBuiltProcessors(await buildAt("2026-01-01T00:00:00Z", "arm64"))).toEqual(["arm64"]);
 });
