@@ -262,7 +262,7 @@ export const deployCommands: readonly CommandSpec[] = [
     path: ["app", "access", "grant"],
     summary: "Let an application's containers have parts of their nodes",
     about:
-      "Whoever can deploy it can then take over those nodes. It need not exist yet.\nSee docs/guides/workloads/containers.md.",
+      "Whoever can deploy it can then take over those nodes. It need not exist yet.\nSee docs/guides/workloads/container-privileges.md.",
     examples: [{ line: "aether app access grant monitor --engine-socket", about: "" }],
     args: [grantee],
     flags: hostAccessFlags,

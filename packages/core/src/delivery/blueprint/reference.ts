@@ -41,7 +41,7 @@ export const renderKeys = (): string =>
     renderKeyTable(
       "[[volumes]]",
       `At most ${applicationVolumesMax} [volumes of the application](../guides/storage/application-volumes.md). ` +
-        "An entry of a service's or job's `volumes` with the same `name` mounts one, and has only `path` and `access` besides. " +
+        "An entry of a service's or job's `volumes` with the same `name` mounts one, and has only `path`, `access` and `fill` besides. " +
         "`[volumes.backup]` takes the keys of a workload's `[backup]`, and `service`, in which the hooks run.",
       applicationVolumeKeys,
     ),
