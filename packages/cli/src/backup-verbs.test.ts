@@ -29,6 +29,7 @@ class Member {
   state = "running";
   unfilled: readonly string[] = [];
   keptOfWal = kept;
+  deadNode: string | undefined;
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
   readonly requests: string[] = [];
@@ -61,11 +62,14 @@ class Member {
 
   #read(path: string): object {
     if (path.startsWith("/v1/volume-jobs/")) return { ...job, jobs: [job] };
+    const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
+    const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
-      return { volumes: parts, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null };
+      return { volumes, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
-    return { repository: "/backups", snapshots: [{ name, at: 1, keptUntil: 2 }] };
+    const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
+    return { repository: "/backups", restorePlan, backups, problems: [], snapshots: [{ name, at: 1, keptUntil: 2 }] };
   }
 
   #readWorkload(): object {
@@ -84,6 +88,38 @@ it.each([
   expect(member.requests).toHaveLength(1);
   expect(member.readsUntilReady).toBe(0);
   expect(member.printed).not.toContain("warning");
+});
+
+describe("a restore that is confirmed for a dead node", () => {
+  function open(line: string, deadNodeAtAnswer: string | undefined) {
+    const member = new Member();
+    member.deadNode = "a1";
+    const session = member.open(line);
+    const ask = async (): Promise<string> => {
+      member.deadNode = deadNodeAtAnswer;
+      return line.split(" ")[2] ?? "";
+    };
+    return { member, session: { ...session, shell: { ...session.shell, inIsTerminal: true, ask } } };
+  }
+
+  it.each([
+    ["volume restore db.0.data", restoreVolume],
+    ["app restore shop", restoreApplication],
+  ])("`%s` replaces nothing if the node has returned during the question", async (line, restore) => {
+    const { member, session } = open(line, undefined);
+    await expect(restore(session)).rejects.toThrow("db.0.data is available again");
+    expect(member.requests).toEqual([]);
+  });
+
+  it.each([
+    ["volume restore db.0.data", "a1"],
+    ["volume restore db.0.data --node a1", undefined],
+    ["volume restore db.0.data --undo", undefined],
+  ])("`%s` goes on if the node stays dead, or is waited for", async (line, deadNode) => {
+    const { member, session } = open(line, deadNode);
+    await restoreVolume(session);
+    expect(member.requests).toHaveLength(1);
+  });
 });
 
 it("the plan of the cluster's restore promises no start, also as JSON", async () => {

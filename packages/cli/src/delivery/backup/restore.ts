@@ -6,6 +6,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import { refuseLapsedConsent, type PlannedVolume } from "../../storage/volume/lapsed-consent.ts";
 import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
@@ -19,6 +20,8 @@ interface Choice {
   readonly volumes: readonly string[];
   /** What becomes of the present data, for people. */
   readonly plan: string;
+  /** Only for a backup, which can be restored without the volumes' nodes. */
+  readonly planned?: readonly PlannedVolume[];
 }
 
 /** `aether app restore NAME`. */
@@ -29,12 +32,13 @@ export async function restoreApplication(target: Target): Promise<void> {
   refuseMixedSources(target);
   const sets = await readSets(target);
   if (call.switched("accept-partial")) return acceptPartial(target, sets);
-  const { source, what, volumes, plan } = await chooseSource(target, sets);
+  const { source, what, volumes, plan, planned = [] } = await chooseSource(target, sets);
 
   shell.err(plan);
   const question = `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
   await confirmByName(shell, question, name, call.switched("yes"));
   const awaitInstances = await prepareWait(target, volumes);
+  await refuseLapsedConsent(api, planned);
   const { applicationBackups } = clientOf(api);
   const { answer } = await ("snapshot" in source
     ? applicationBackups.revert(application, once({ body: { ...scope, ...source } }))
@@ -90,6 +94,7 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes,
     plan: formatSetRestorePlan(known.volumes, volumes) + leftOutText(known, "the restore does not change"),
+    planned: known.volumes.filter(({ volume }) => volumes.includes(volume)),
   };
 }
 

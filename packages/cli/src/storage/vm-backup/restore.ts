@@ -17,6 +17,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { readCatalog } from "../volume/backup-api.ts";
+import { refuseLapsedConsent } from "../volume/lapsed-consent.ts";
 import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
@@ -106,15 +107,15 @@ async function restoreInPlace(chosen: Chosen, { definition, names }: Contents, w
   const { api, call, shell, workload } = session;
   const present = (await readWorkload(api, workload)).spec.template;
   const changes = call.switched("keep-definition") ? [] : listChanges(present, definition.template);
-  const plans = [];
+  const planned = [];
   for (const { name, volume } of source.catalog?.disks ?? []) {
     const plan = (await readCatalog(api, volume)).restorePlan;
-    plans.push(plan);
+    planned.push({ volume, restorePlan: plan });
     if (!names.includes(name)) shell.err(`note: the backup does not have ${volume}, which keeps its present data\n`);
     else if (plan !== undefined)
       shell.err(`the present data of ${volume} (${plan.replaces}) ${fateText(session, plan.whyNotKept)}\n`);
   }
-  shell.err(formatPlannedSecrets(plans));
+  shell.err(formatPlannedSecrets(planned.map(({ restorePlan }) => restorePlan)));
   await noteAttachedVolumes(session, source.instance, "is not restored, and keeps its present data");
   const former = changes.length === 0 ? "" : `, and brings back its former ${changes.join(", ")}`;
   await confirmByName(
@@ -124,6 +125,7 @@ async function restoreInPlace(chosen: Chosen, { definition, names }: Contents, w
     call.switched("yes"),
   );
   if (changes.length > 0) await uploadBootFiles(chosen, definition.template);
+  await refuseLapsedConsent(api, planned, call.text("node"));
   const body = { backup, names, ...nodeOf(session), ...(changes.length > 0 && { template: definition.template }) };
   return { workload, written: await clientOf(api).vmBackups.restore(source.instance, once({ body })) };
 }

@@ -11,6 +11,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, readUndo, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath, readBackup } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
+import { refuseLapsedConsent } from "./lapsed-consent.ts";
 import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -42,13 +43,16 @@ export async function restoreVolume(session: Session): Promise<void> {
   const { restorePlan } = await readCatalog(api, id);
   if (restorePlan?.omitsJournals === true && task.kind === "restore" && paths.length === 1)
     await refuseLoneDatabase(path, readBackup(session, id, task, { action: "download", path }));
-  if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, "node" in task ? task.node : undefined)}\n`);
+  const targetNode = "node" in task ? task.node : undefined;
+  if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, targetNode)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
   shell.err(isPartial(task) ? omittedJournalsText(restorePlan) : formatPlannedSecrets([restorePlan]));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
   const awaitInstances = await prepareWait(session, [id]);
+  const needsPresentData = task.kind === "rollback" || isPartial(task);
+  if (!needsPresentData) await refuseLapsedConsent(api, [{ volume: id, restorePlan }], targetNode);
   const { outcome } = await runJob(
     session,
     id,
