@@ -3,6 +3,7 @@
  * A module's `start` gets the services of earlier modules, and `gives` its own. At the daemon's end, `interrupt` is called before the
  * controllers stop, and `stop` after them. See docs/internals/controllers.md, "Modules".
  */
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { registry } from "@aether/core/internal/registry";
@@ -92,6 +93,7 @@ export const clusterModule = defineModule({
       leader: s.leader,
       refusalOf: (actor) => d.revocations.refusalOfActor(actor),
       onDenied: (what, caller) => s.onRefused(what, `${caller.role}:${caller.name}`, ""),
+      onFailed: (command, error) => s.log.error("command-failed", { command, why: asError(error).stack ?? "" }),
     };
     return {
       gives: {

@@ -4,6 +4,7 @@ import { streamInFlightMax } from "@aether/core/internal/api/stream-frames";
 import { reject, type Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import { Broken } from "@aether/raft/internal/errors";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { windows } from "./caller-turns.ts";
 import type { Gateway } from "./gateway.ts";
@@ -57,7 +58,11 @@ const arrange = (caller: Identity = operator, row?: object) => {
     get: (noun: string, id: string) => (noun === "setting" && id === "a" ? { id, version: 3, ...(row && { row }) } : undefined),
   };
   const gateway: Gateway = {
-    submit: (submission, done) => void held.push({ submission, done }),
+    submit: (submission, done) => {
+      if (submission.command.id === "faulty") throw new TypeError("a fault in the rule");
+      if (submission.command.id === "broken") throw new Broken("an invariant");
+      held.push({ submission, done });
+    },
     settle: () => Promise.reject(new Error("not used")),
     barrier: () => Promise.resolve(77),
   };
@@ -76,6 +81,21 @@ const settled = async (): Promise<void> => new Promise((resume) => setImmediate(
 const ok = (index: number): Answer => ({ ok: true, index, version: 1, changed: true, replayed: false });
 
 describe("a command stream", () => {
+  it("refuses a command whose rule throws, and frees its place", async () => {
+    const t = arrange();
+    const faulty = { type: "SetSetting", id: "faulty", value: 1 };
+    t.send(...Array.from({ length: windows.leading.eachClient }, (_, seq) => [seq, faulty]));
+    t.send([9_999, { ...faulty, id: "a" }]);
+    await settled();
+    expect(t.sent.flat()[1]).toEqual([0, 0, "conflict", "SetSetting failed inside member n1", "see why: aether node logs n1"]);
+    expect(t.held).toHaveLength(1);
+    expect(t.session.inFlight).toBe(1);
+  });
+
+  it("does not hide a broken invariant of the store", () => {
+    expect(() => arrange().send([1, { type: "SetSetting", id: "broken", value: 1 }])).toThrow(Broken);
+  });
+
   it("answers many reads of large rows over several turns", async () => {
     const t = arrange(operator, { value: "x".repeat(60_000) });
     t.send(...Array.from({ length: 100 }, (_, seq) => [seq, { type: "get", noun: "setting", id: "a" }]));

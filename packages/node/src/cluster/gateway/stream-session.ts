@@ -8,6 +8,7 @@ import { reject, type Command, type Rejection } from "@aether/core/internal/kern
 import { roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { Broken } from "@aether/raft/internal/errors";
 import { readTurns } from "@aether/store/internal/turns";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { Packr } from "msgpackr";
@@ -49,6 +50,8 @@ export interface StreamDeps {
   readonly leader: () => { readonly node: string; readonly address: string } | null;
   /** A frame that this caller may not send. */
   readonly onDenied: (what: string, caller: Identity) => void;
+  /** The parser or the rule of a command has thrown. */
+  readonly onFailed?: (command: string, error: unknown) => void;
 }
 
 export interface StreamSession {
@@ -145,13 +148,27 @@ function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps,
     done({ ok: false, rejection: submission, leader: 0 });
   };
   return (frame: ParsedFrame): void =>
-    turns.add(callerOf(frame), (release) =>
-      submit(frame, (answer) => {
+    turns.add(callerOf(frame), (release) => {
+      const done = (answer: Answer): void => {
         release();
         settled(frame.seq, answer);
-      }),
-    );
+      };
+      try {
+        submit(frame, done);
+      } catch (error) {
+        if (error instanceof Broken) {
+          release();
+          throw error;
+        }
+        d.onFailed?.(frame.body.type, error);
+        done({ ok: false, rejection: ruleFailed(frame.body, d.node), leader: 0 });
+      }
+    });
 }
+
+/** Released clients and followers know this reason, and do not send the command again. */
+const ruleFailed = ({ type }: Command, node: string): Rejection =>
+  reject("conflict", `${type} failed inside member ${node}`, `see why: aether node logs ${node}`);
 
 const connectionClosed = reject("deadline", "the connection closed before the command had its turn", "");
 
