@@ -32,6 +32,12 @@ const isSameRequest = (a: PendingInstance, b: PendingInstance | undefined): bool
 const samePendingInstances = (a: readonly PendingInstance[], b: readonly PendingInstance[]): boolean =>
   a.length === b.length && a.every((pending, at) => isSameRequest(pending, b[at]));
 
+/** Whether an instance that has had a node is without one. Only the first tries count, so that hopeless ones cannot hold up a round. */
+const isUrgent = ({ vacancies, tries }: Entry): boolean =>
+  tries < windowsMs.length && vacancies.some(({ seeks, serial }) => seeks === "placement" && serial > 1);
+
+const priorityOf = ({ workload }: Entry): number => workload.row.spec.priority;
+
 export class AuctionQueue {
   readonly #entries = new Map<string, Entry>();
   /**
@@ -73,7 +79,7 @@ export class AuctionQueue {
     if (this.#round.size === 0)
       this.#round = new Set([...this.#entries].flatMap(([name, { dueAt }]) => (dueAt <= now ? name : [])));
     if (this.#round.size === 0) return [];
-    return [...new Set([...holding, ...this.#round])]
+    return [...new Set([...holding, ...this.#listUrgent(now), ...this.#round])]
       .flatMap((name) => this.#entries.get(name) ?? [])
       .toSorted(({ workload: a }, { workload: b }) => b.row.spec.priority - a.row.spec.priority || a.index - b.index);
   }
@@ -94,5 +100,14 @@ export class AuctionQueue {
     entry.dueAt = Math.min(entry.dueAt, result === "undecided" ? now + Math.min(unheardMsMax, unheardMs * entry.tries) : retryAt);
     // A preempting workload's tries start over, so that one late answer from the node of its victims does not preempt further instances.
     entry.tries = result === "preempting" ? 0 : entry.tries + 1;
+  }
+
+  /** A failover does not wait for the end of a round, unless it could take the room of a more important workload that does. */
+  #listUrgent(now: number): readonly string[] {
+    const waiting = [...this.#entries.values()].filter(({ workload, dueAt }) => dueAt <= now && !this.#round.has(workload.id));
+    const highest = waiting
+      .filter((entry) => !isUrgent(entry))
+      .reduce((most, entry) => Math.max(most, priorityOf(entry)), -Infinity);
+    return waiting.filter((entry) => isUrgent(entry) && priorityOf(entry) >= highest).map(({ workload }) => workload.id);
   }
 }
