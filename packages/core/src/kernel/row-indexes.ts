@@ -45,7 +45,8 @@ export class RowIndexes {
     if (indexed === undefined || before === after) return;
     for (const index of indexed.indexes.values()) {
       // `reindex` must come first: `addUp` reads from the ids whether a key still has rows.
-      reindex(index, id, before, after);
+      const hasMoved = reindex(index, id, before, after);
+      if (!hasMoved && haveSameSums(index, before, after)) continue;
       addUp(index, id, before, -1);
       addUp(index, id, after, 1);
     }
@@ -58,7 +59,7 @@ export class RowIndexes {
 
   /** Ascending. */
   ids(noun: string, index: string, key: string): readonly string[] {
-    return [...(this.#index(noun, index).ids.get(key) ?? [])];
+    return this.#index(noun, index).ids.get(key)?.toArray() ?? [];
   }
 
   count(noun: string, index: string, key: string): number {
@@ -90,10 +91,11 @@ export class RowIndexes {
   }
 }
 
-function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined, after: Stored | undefined): void {
+/** Returns whether the keys have changed. */
+function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined, after: Stored | undefined): boolean {
   const oldKeys = before === undefined ? [] : keysOf(before.row, id);
   const newKeys = after === undefined ? [] : keysOf(after.row, id);
-  if (oldKeys.length === newKeys.length && oldKeys.every((key, i) => key === newKeys[i])) return;
+  if (oldKeys.length === newKeys.length && oldKeys.every((key, i) => key === newKeys[i])) return false;
   for (const key of oldKeys) {
     const found = ids.get(key);
     found?.delete(id);
@@ -104,7 +106,12 @@ function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined,
     if (found === undefined) ids.set(key, (found = new SortedSet(byText)));
     found.add(id);
   }
+  return true;
 }
+
+/** Most changes of a row are receipts, which keep the very object that holds its numbers. */
+const haveSameSums = ({ sumsOf }: Index, before: Stored | undefined, after: Stored | undefined): boolean =>
+  sumsOf === undefined || (before !== undefined && after !== undefined && sumsOf(before.row) === sumsOf(after.row));
 
 /** Adds a row's numbers to the sums of its keys, or subtracts them with `times` = -1. A key without rows loses its sums. */
 function addUp({ keysOf, ids, sumsOf, sums }: Index, id: string, stored: Stored | undefined, times: 1 | -1): void {

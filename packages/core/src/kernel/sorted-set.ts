@@ -39,6 +39,11 @@ export class SortedSet<T> {
     return this.#chunks[place]?.[offset];
   }
 
+  /** Ascending. */
+  toArray(): T[] {
+    return new Array<T>().concat(...this.#chunks);
+  }
+
   /** Ascending. The set must not change meanwhile. */
   *[Symbol.iterator](): Iterator<T> {
     for (const chunk of this.#chunks) yield* chunk;

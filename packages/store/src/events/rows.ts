@@ -51,8 +51,10 @@ export class Rows extends IndexedWorld {
 
   get<R = unknown>(noun: Table<R> | string, id: string): Stored<R> | undefined {
     const table = this.tables.get(tableName(noun));
-    const row = table?.find(id) ?? -1;
-    return row < 0 ? undefined : (table?.read(row, id) as Stored<R> | undefined);
+    // A plan asks for each instance's fence, class and more, and most clusters have no such rows.
+    if (table === undefined || table.live === 0) return undefined;
+    const row = table.find(id);
+    return row < 0 ? undefined : (table.read(row, id) as Stored<R> | undefined);
   }
 
   *all<R = unknown>(noun: Table<R> | string): Iterable<Stored<R>> {

@@ -326,6 +326,8 @@ export class WorkloadAuction {
     const validBids = new Array<Bid>();
     const shortOfRoom = new Array<Bidder>();
     const tallies = new Tallies(field.others);
+    // Other fields serve one auction only, and the score of a `keptNode` holds for one instance only.
+    const keptBids = field === this.#sharedField && keptNode === undefined ? this.#batch.keptBids(field, demand) : undefined;
     for (const bidder of field.bidders) {
       const siblings = this.#spread.countAt(bidder);
       const bar = this.#findBar(bidder, siblings, contender);
@@ -333,9 +335,16 @@ export class WorkloadAuction {
         tallies.add(bar);
         continue;
       }
+      const kept = keptBids?.find(bidder, siblings);
+      if (kept !== undefined) {
+        validBids.push(kept);
+        continue;
+      }
       const score = this.#scoreBidder(bidder, demand, keptNode);
       if (typeof score === "number") {
-        validBids.push(buildBid(bidder, score, siblings, field.busy));
+        const bid = buildBid(bidder, score, siblings, field.busy);
+        keptBids?.keep(bidder, siblings, bid);
+        validBids.push(bid);
       } else {
         tallies.add(score.detail === undefined ? score : { ...score, detail: `${bidder.name}: ${score.detail}` });
         shortOfRoom.push(bidder);
@@ -367,6 +376,7 @@ export class WorkloadAuction {
   }
 
   #findPortBar(node: string, contender: Contender): Reason | null {
+    if (this.#fixedPorts.length === 0) return null;
     const { ledger } = this.#batch;
     const ownRoom = ownRoomOf(contender);
     const ownPorts = (ownRoom?.node === node && ownRoom.ports) || [];

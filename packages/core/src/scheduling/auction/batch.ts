@@ -8,6 +8,8 @@ import type { Placement } from "../../workloads/placement/state.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import type { Constraints } from "../../workloads/spec/spec.ts";
 import { Bidders, type Bidder, type Field } from "./bidders.ts";
+import { KeptBids } from "./kept-bids.ts";
+import type { Reservation } from "../../workloads/bid/protocol.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { NicAllocator } from "../../workloads/network/allocate.ts";
 
@@ -34,6 +36,7 @@ export class Batch {
   effort = 0;
   #bytes = 0;
   readonly #fields = new Map<string, readonly [Selection, Field]>();
+  readonly #keptBids = new Map<Field, { readonly demand: string; readonly bids: KeptBids }>();
 
   constructor(
     world: World,
@@ -59,6 +62,16 @@ export class Batch {
     let known = this.#fields.get(likeness);
     if (known?.[0] !== selection) this.#fields.set(likeness, (known = [selection, make()]));
     return known[1];
+  }
+
+  /** Auctions that follow each other in one field share their bids while they ask for the same. */
+  keptBids(field: Field, reservation: Reservation): KeptBids {
+    const demand = JSON.stringify(reservation);
+    const known = this.#keptBids.get(field);
+    if (known?.demand === demand) return known.bids;
+    const bids = new KeptBids();
+    this.#keptBids.set(field, { demand, bids });
+    return bids;
   }
 
   /** Admits the nodes that have answered in time, are on duty and in contact, match the constraints, and meet the needs. */

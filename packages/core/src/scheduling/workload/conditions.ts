@@ -15,7 +15,8 @@ import { isSlotStopped, wantsInstances, workloads, type WorkloadRow } from "../.
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import type { InstanceShown } from "../../workloads/workload/shapes.ts";
-import { showInstance, summariseWorkload } from "./show.ts";
+import { planWorkload } from "../plan/plan.ts";
+import { explainWait, showInstance, summariseWorkload } from "./show.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { traceWork } from "./trace.ts";
@@ -149,8 +150,10 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   const workload = world.get(workloads, name);
   if (workload === undefined || !wantsInstances(row)) return null;
   // Instances wait if their auction has failed, or if something keeps them from it.
-  const { waiting, ready } = summariseWorkload(world, workload, now);
+  const plan = planWorkload(world, workload, now);
+  const waiting = explainWait(world, workload, plan, now);
   if (waiting === null) return null;
+  const { ready } = summariseWorkload(world, workload, now, plan);
   // Instances that run on at a lost node are among the waiting ones. They raise no alert unless others wait too.
   const onLostNodes = world.by(placements, "workload", name).filter((placement) => runsOnAtLostNode(world, placement, row));
   if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;

@@ -244,7 +244,7 @@ function isAboutToChange(world: World, { id }: Workload, { vacancies, events }: 
  * Why instances have no node, or null. The plan's `obstacles` keep instances from their auctions. Its `vacancies` are ready for an auction:
  * they count as waiting only once an auction has failed, and then have that auction's reasons.
  */
-function explainWait(
+export function explainWait(
   world: World,
   { id, row }: Workload,
   { instances, vacancies, obstacles }: Plan,

@@ -18,8 +18,17 @@ import { hasVolumeSettings } from "./volume-rules.ts";
 export const listFeatureUses = (spec: WorkloadSpec): readonly FeatureUse[] =>
   inReleasedOrder([...usesOfKeys(spec), ...usesOfTemplate(spec.template), ...usesOutsideTemplate(spec)]);
 
+/** A template never changes, and each announcement and auction of its workload would walk the whole key table again. */
+const agentUses = new WeakMap<Template, readonly FeatureUse[]>();
+
 /** What an agent must know to run the template. */
 export function listAgentUses(template: Template): readonly FeatureUse[] {
+  const uses = agentUses.get(template) ?? findAgentUses(template);
+  agentUses.set(template, uses);
+  return uses;
+}
+
+function findAgentUses(template: Template): readonly FeatureUse[] {
   const uses = [...usesOfKeys({ template }), ...usesOfTemplate(template)].filter(({ feature }) => isAgentFeature(feature));
   // An older agent can run a port with `private = false`, so that key counts only where a port has to be filtered.
   return inReleasedOrder(uses.filter(({ feature }) => feature !== "privatePorts" || privatePortsOf(template, false).length > 0));
