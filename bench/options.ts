@@ -141,7 +141,7 @@ export const separate: Readonly<Record<string, string>> = {
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",
   instances: "./instances.ts",
-  fairness: "./fairness.ts",
+  fairness: "./fairness/measure.ts",
   upload: "./upload.ts",
   leases: "./leases.ts",
   logs: "./logs/measure.ts",
