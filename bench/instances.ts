@@ -14,7 +14,7 @@ import { fixed, whole } from "./markdown.ts";
 import { parseBench } from "./options.ts";
 import { residentMiB } from "./process-costs.ts";
 import { pause, Stage } from "./stage.ts";
-import { sum } from "./statistics.ts";
+import { median, sum } from "./statistics.ts";
 
 const program = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
 const ownFlags = process.argv.filter((word) => /^--(each|replicas|idle)=[1-9]\d*$/.test(word));
@@ -59,8 +59,13 @@ async function measure(market: Market): Promise<void> {
   await pause(checkpointMs);
   const idle = await spentOn(fleet.cluster.pids, () => pause(idleMs));
   console.log(`CPU of all members while idle: ${fixed((1_000 * idle.cpuMs) / idle.ms, 1)} ms a second`);
-  for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"])
-    console.log(`GET ${path}: ${whole((await spentOn([], () => fleet.read(place, path))).ms)} ms`);
+  for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"]) {
+    // One reading can meet a garbage collection, or another program on this computer.
+    const readings = [];
+    for (let round = 0; round < 7; round++) readings.push(await spentOn([fleet.cluster.pids[place]!], () => fleet.read(place, path)));
+    const leaderCpuMs = median(readings.map((reading) => reading.cpuMs));
+    console.log(`GET ${path}: ${whole(median(readings.map(({ ms }) => ms)))} ms, with ${whole(leaderCpuMs)} ms of the leader's CPU`);
+  }
 }
 
 const stage = new Stage({ ...options, etcd: false });

@@ -77,6 +77,12 @@ export const suites: readonly Suite[] = [
     ],
   },
   {
+    name: "instructions",
+    about: "applying entries, deciding a batch and listing workloads cost no more than in the last release",
+    unit: ["bench/instructions"],
+    covers: ["packages/core/src", "packages/store/src/events", "bench/instructions", "fixtures/releases/counted-modules.cjs.zst"],
+  },
+  {
     name: "delivery",
     about: "deployments, routes, scaling and names on real clusters",
     process: ["deploy", "compose", "ingress", "scaling", "discovery"].map((noun) => `packages/cli/src/delivery/${noun}`),

@@ -25,6 +25,7 @@ export const tools: readonly Tool[] = [
   { for: "certificates, access files and backups, against other implementations", apt: ["openssl", "curl", "git"] },
   { for: "wrong clocks", apt: ["faketime"] },
   { for: "the Debian package, and rollouts of packages", apt: ["dpkg", "apt"] },
+  { for: "the counts of instructions", bare: ["valgrind"] },
   { for: "the RPM", bare: ["rpm"] },
   {
     // Installed, the emulator would register itself with this computer's kernel.
