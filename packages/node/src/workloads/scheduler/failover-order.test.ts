@@ -10,6 +10,7 @@ async function loseNodeDuringBurst(newcomersPriority: number): Promise<readonly 
   // Each has a size of its own, so they take many batches.
   for (let number = 1; number <= 200; number++) market.declare(`burst-${number}`, {}, memory(number / 8_192));
   await market.pass(10);
+  market.declare("shop", { labels: { changed: "after-the-burst" } });
   market.declare("newcomer", { priority: newcomersPriority });
   const loss = { contact: "lost", names: ["a1"], asOf: market.world.index };
   market.must("RecordAgentContact", "a1", loss, { name: "n1", role: "member" });
@@ -25,7 +26,8 @@ it("an instance that has lost its node does not wait for the auctions of a burst
   expect(winners.lastIndexOf("shop")).toBeLessThan(100);
 });
 
-it("does not pass a more important workload", async () => {
+it("a more important workload goes ahead with it", async () => {
   const winners = await loseNodeDuringBurst(90);
   expect(winners.lastIndexOf("shop")).toBeGreaterThan(winners.indexOf("newcomer"));
+  expect(winners.lastIndexOf("shop")).toBeLessThan(100);
 });

@@ -12,6 +12,7 @@ export interface Entry {
   tries: number;
   /** The period of retries in which it was last auctioned. */
   period: number;
+  urgentBatchesLeft: number;
 }
 
 /**
@@ -32,9 +33,12 @@ const isSameRequest = (a: PendingInstance, b: PendingInstance | undefined): bool
 const samePendingInstances = (a: readonly PendingInstance[], b: readonly PendingInstance[]): boolean =>
   a.length === b.length && a.every((pending, at) => isSameRequest(pending, b[at]));
 
-/** Whether an instance that has had a node is without one. Only the first tries count, so that hopeless ones cannot hold up a round. */
-const isUrgent = ({ vacancies, tries }: Entry): boolean =>
-  tries < windowsMs.length && vacancies.some(({ seeks, serial }) => seeks === "placement" && serial > 1);
+/** A failover goes ahead in so many batches at most, so that hopeless ones cannot hold up a round. */
+const urgentBatchesMax = 5;
+
+/** Whether an instance that has had a node is without one. The next run of a job is no failover. */
+const isFailover = ({ row }: Workload, vacancies: readonly PendingInstance[]): boolean =>
+  row.spec.type !== "job" && vacancies.some(({ seeks, serial }) => seeks === "placement" && serial > 1);
 
 const priorityOf = ({ workload }: Entry): number => workload.row.spec.priority;
 
@@ -51,7 +55,8 @@ export class AuctionQueue {
     const before = this.#entries.get(workload.id);
     if (vacancies.length === 0) return this.delete(workload.id);
     if (before?.workload.index === workload.index && samePendingInstances(before.vacancies, vacancies)) return;
-    this.#entries.set(workload.id, { workload, vacancies, dueAt: -Infinity, tries: 0, period: 0 });
+    const urgentBatchesLeft = isFailover(workload, vacancies) ? urgentBatchesMax : 0;
+    this.#entries.set(workload.id, { workload, vacancies, dueAt: -Infinity, tries: 0, period: 0, urgentBatchesLeft });
   }
 
   delete(name: string): void {
@@ -74,14 +79,21 @@ export class AuctionQueue {
     return next;
   }
 
-  /** In the order of service. `holding` keep room that they have preempted, so they take part whenever others do. */
+  /** For one batch, in the order of service. `holding` keep room that they have preempted, so they take part whenever others do. */
   due(now: number, holding: readonly string[]): readonly Entry[] {
     if (this.#round.size === 0)
       this.#round = new Set([...this.#entries].flatMap(([name, { dueAt }]) => (dueAt <= now ? name : [])));
     if (this.#round.size === 0) return [];
-    return [...new Set([...holding, ...this.#listUrgent(now), ...this.#round])]
+    const due = [...this.#entries.values()].filter(({ dueAt }) => dueAt <= now);
+    const urgent = new Set(due.filter(({ urgentBatchesLeft }) => urgentBatchesLeft > 0));
+    for (const entry of urgent) entry.urgentBatchesLeft -= 1;
+    // A failover does not wait for the end of the round. More important workloads come with it, so that it cannot take their room.
+    const lowest = [...urgent].reduce((least, entry) => Math.min(least, priorityOf(entry)), Infinity);
+    const joining = due.filter((entry) => urgent.has(entry) || priorityOf(entry) > lowest).map(({ workload }) => workload.id);
+    const urgencyOf = (entry: Entry): number => Number(urgent.has(entry));
+    return [...new Set([...holding, ...this.#round, ...joining])]
       .flatMap((name) => this.#entries.get(name) ?? [])
-      .toSorted(({ workload: a }, { workload: b }) => b.row.spec.priority - a.row.spec.priority || a.index - b.index);
+      .toSorted((a, b) => priorityOf(b) - priorityOf(a) || urgencyOf(b) - urgencyOf(a) || a.workload.index - b.workload.index);
   }
 
   /** Returns how long its bids may take. A late node holds up all auctions, so later tries wait long only once in a period. */
@@ -100,14 +112,5 @@ export class AuctionQueue {
     entry.dueAt = Math.min(entry.dueAt, result === "undecided" ? now + Math.min(unheardMsMax, unheardMs * entry.tries) : retryAt);
     // A preempting workload's tries start over, so that one late answer from the node of its victims does not preempt further instances.
     entry.tries = result === "preempting" ? 0 : entry.tries + 1;
-  }
-
-  /** A failover does not wait for the end of a round, unless it could take the room of a more important workload that does. */
-  #listUrgent(now: number): readonly string[] {
-    const waiting = [...this.#entries.values()].filter(({ workload, dueAt }) => dueAt <= now && !this.#round.has(workload.id));
-    const highest = waiting
-      .filter((entry) => !isUrgent(entry))
-      .reduce((most, entry) => Math.max(most, priorityOf(entry)), -Infinity);
-    return waiting.filter((entry) => isUrgent(entry) && priorityOf(entry) >= highest).map(({ workload }) => workload.id);
   }
 }
