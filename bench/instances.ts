@@ -62,9 +62,12 @@ async function measure(market: Market): Promise<void> {
   for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"]) {
     // One reading can meet a garbage collection, or another program on this computer.
     const readings = [];
-    for (let round = 0; round < 7; round++) readings.push(await spentOn([fleet.cluster.pids[place]!], () => fleet.read(place, path)));
+    for (let round = 0; round < 7; round++)
+      readings.push(await spentOn([fleet.cluster.pids[place]!], () => fleet.read(place, path)));
     const leaderCpuMs = median(readings.map((reading) => reading.cpuMs));
-    console.log(`GET ${path}: ${whole(median(readings.map(({ ms }) => ms)))} ms, with ${whole(leaderCpuMs)} ms of the leader's CPU`);
+    console.log(
+      `GET ${path}: ${whole(median(readings.map(({ ms }) => ms)))} ms, with ${whole(leaderCpuMs)} ms of the leader's CPU`,
+    );
   }
 }
 

@@ -77,12 +77,6 @@ export const suites: readonly Suite[] = [
     ],
   },
   {
-    name: "instructions",
-    about: "applying entries, deciding a batch and listing workloads cost no more than in the last release",
-    unit: ["bench/instructions"],
-    covers: ["packages/core/src", "packages/store/src/events", "bench/instructions", "fixtures/releases/counted-modules.cjs.zst"],
-  },
-  {
     name: "delivery",
     about: "deployments, routes, scaling and names on real clusters",
     process: ["deploy", "compose", "ingress", "scaling", "discovery"].map((noun) => `packages/cli/src/delivery/${noun}`),
@@ -95,6 +89,12 @@ export const suites: readonly Suite[] = [
     cost: "alone",
     process: ["packages/cli/src/delivery/deploy/testing/trial.process.test.ts"],
     covers: domains("delivery"),
+  },
+  {
+    name: "instructions",
+    about: "applying entries, deciding a batch and listing workloads cost no more than in the last release",
+    unit: ["bench/instructions"],
+    covers: ["packages/core/src", "packages/store/src/events", "bench/instructions", "fixtures/releases/counted-modules.cjs.zst"],
   },
   {
     name: "agent",
