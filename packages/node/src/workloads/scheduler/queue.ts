@@ -12,6 +12,9 @@ export interface Entry {
   tries: number;
   /** The period of retries in which it was last auctioned. */
   period: number;
+}
+
+interface Queued extends Entry {
   urgentBatchesLeft: number;
 }
 
@@ -43,7 +46,7 @@ const isFailover = ({ row }: Workload, vacancies: readonly PendingInstance[]): b
 const priorityOf = ({ workload }: Entry): number => workload.row.spec.priority;
 
 export class AuctionQueue {
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, Queued>();
   /**
    * The workloads that are left in this round. A round ends before the next begins, so that many hopeless workloads cannot starve those of
    * lower priority.
@@ -90,7 +93,7 @@ export class AuctionQueue {
     // A failover does not wait for the end of the round. More important workloads come with it, so that it cannot take their room.
     const lowest = [...urgent].reduce((least, entry) => Math.min(least, priorityOf(entry)), Infinity);
     const joining = due.filter((entry) => urgent.has(entry) || priorityOf(entry) > lowest).map(({ workload }) => workload.id);
-    const urgencyOf = (entry: Entry): number => Number(urgent.has(entry));
+    const urgencyOf = (entry: Queued): number => Number(urgent.has(entry));
     return [...new Set([...holding, ...this.#round, ...joining])]
       .flatMap((name) => this.#entries.get(name) ?? [])
       .toSorted((a, b) => priorityOf(b) - priorityOf(a) || urgencyOf(b) - urgencyOf(a) || a.workload.index - b.workload.index);
