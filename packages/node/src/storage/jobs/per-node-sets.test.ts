@@ -4,6 +4,8 @@ import { formatSetRestorePlan } from "@aether/core/internal/storage/backup/sets/
 import type { VolumeJob } from "@aether/core/internal/storage/job/state";
 import { expect, it } from "vitest";
 import { blueprint, Shop } from "./testing/shop.ts";
+import { listKeptSets } from "@aether/core/internal/storage/backup/sets/retention";
+import { report } from "./testing/job-market.ts";
 
 const logs = `[[services]]\nname = "logs"\ncommand = ["run"]\ncpu = 0.1\nper_node = true
 constraints.nodes = ["a1", "a3"]\nvolumes = [{ name = "spool", path = "spool", size = "1GiB" }]\n`;
@@ -59,4 +61,25 @@ it("a node that has joined since a backup keeps its data through the restore and
   await site.finishSwaps(jobs);
   await site.order("RestoreApplication", "shop", { backup: site.sets().undo?.id, undo: true });
   expect(listSpools(site.open("rollback"))).toEqual(["logs.a1.spool"]);
+});
+
+it("a backup is not whole if a node's upload fails", async () => {
+  const site = await deployed();
+  await site.order("BackUpApplication", "shop");
+  await site.prepare();
+  await site.reportAll(site.open("backup"), { reached: "captured" });
+  await site.upload(site.open("backup").filter(({ row }) => row.volume !== "logs.a1.spool"));
+  await report(site, site.open("backup")[0]!.id, { outcome: { fault: "no route" } });
+  expect(site.sets().backups).toMatchObject([{ missing: ["logs.a1.spool"] }]);
+});
+
+it("the last backup with all nodes is kept beside newer ones without one", async () => {
+  const site = await deployed();
+  await addNode(site);
+  const withAll = await site.backUp();
+  await site.contact("a3", "lost");
+  await site.pass(1_000);
+  const newest = await site.backUp();
+  await site.contact("a3", "reachable");
+  expect(listKeptSets(site.world, "db.0.data", { last: 1 })).toEqual([newest, withAll]);
 });

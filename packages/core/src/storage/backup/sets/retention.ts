@@ -27,9 +27,13 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
   const scope = scopeOfVolume(world, volume);
   if (scope === undefined || Object.keys(rules).length === 0) return [];
   const kept = [scope, { application: scope.application }].flatMap((each) => {
-    const whole = listKnownSets(world, listMembers(world, each).members).filter(({ missing }) => missing.length === 0);
+    const { members } = listMembers(world, each);
+    const whole = listKnownSets(world, members).filter(({ missing }) => missing.length === 0);
     const own = whole.filter(({ backups }) => backups.get(volume)?.madeFor === undefined);
-    return applyRules(own, rules).filter(({ backups }) => backups.has(volume));
+    // Newer sets may lack the volume of a node, and the job that tells of its failure is forgotten in time.
+    const hasNodeVolumes = members.some(({ isOfNode }) => isOfNode === true);
+    const lastWithAll = own.filter(({ backups }) => hasNodeVolumes && backups.size === members.length).slice(-1);
+    return [...applyRules(own, rules), ...lastWithAll].filter(({ backups }) => backups.has(volume));
   });
   return [...new Set(kept.map(({ id }) => id))];
 }

@@ -16,6 +16,7 @@ import { catalogOf } from "../state.ts";
 import { declarationOf, resolveBackupPolicy } from "../target.ts";
 import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
+import { volumeJobs } from "../../job/state.ts";
 
 export interface Scope {
   readonly application: string;
@@ -29,7 +30,7 @@ export interface Member {
   readonly owner?: { readonly service: string; readonly instances: number };
   /** Only jobs write to it. */
   readonly isOfJob?: true;
-  /** It is one node's volume of a service with `per_node`. Nodes come and go, so a set is whole without it. */
+  /** It is one node's volume of a service with `per_node`. Nodes come and go, so a set that had no job for it is whole without it. */
   readonly isOfNode?: true;
 }
 
@@ -130,7 +131,7 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
 
 /** Oldest first. A set is whole also without the `unfilled` volumes. */
 export function listKnownSets(world: World, members: readonly Member[], unfilled: readonly Member[] = []): readonly KnownSet[] {
-  return assembleSets(members, unfilled, (volume) => {
+  return assembleSets(world, members, unfilled, (volume) => {
     const { location, backups, foreign = [] } = catalogOf(world, volume);
     const isPresentRepository = location === resolveBackupPolicy(world, volume).repository?.location;
     return isPresentRepository ? [...foreign, ...backups] : [];
@@ -143,6 +144,7 @@ export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: re
 
 /** `listParts` gives a volume's backups, or its snapshots. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
+  world: World,
   members: readonly Member[],
   unfilled: readonly Member[],
   listParts: (volume: string) => readonly Part[],
@@ -161,8 +163,10 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
       );
       const isAddedSince = ({ volume, owner }: Member): boolean =>
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
+      const wasAsked = ({ volume, isOfNode }: Member): boolean =>
+        isOfNode !== true || world.get(volumeJobs, `${volume}.${id}`) !== undefined;
       const missing = members
-        .filter((member) => !backups.has(member.volume) && member.isOfNode !== true && !isAddedSince(member))
+        .filter((member) => !backups.has(member.volume) && wasAsked(member) && !isAddedSince(member))
         .map(({ volume }) => volume);
       return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };
     },

@@ -25,7 +25,7 @@ export const snapshotSetRules = [
 
 /** Oldest first. */
 export function listKnownSnapshots(world: World, members: readonly Member[]): readonly KnownSnapshot[] {
-  const sets = assembleSets(members, [], (volume) => listSnapshots(world, volume));
+  const sets = assembleSets(world, members, [], (volume) => listSnapshots(world, volume));
   return sets.map((set) => ({ ...set, name: [...set.backups.values()][0]?.name ?? "" }));
 }
 
