@@ -133,3 +133,10 @@ it("a warning is printed once, wherever its line moves, and again for a project 
   expect(await deploy(false, "a.yaml:2: old", "a.yaml:3: new")).toMatch(/^warning: a.yaml:3: new\nnote: 1 warning as before/);
   expect(await deploy(true, "a.yaml:2: old")).toContain("old");
 });
+
+it("a misspelt mode, key of deploy or condition is told what to write", () => {
+  expect(() => convert("deploy: { mode: Global }")).toThrow("write replicated or global");
+  expect(convert("deploy: { replica: 2 }").told).toContain("did you mean replicas?");
+  const { told } = convert("depends_on: { init: { condition: service_completed } }", { others: "init: { image: init }" });
+  expect(told).toContain("depends_on.init.condition is not known");
+});

@@ -200,7 +200,12 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
   const instances = scalarText(deploy("replicas") ?? scale);
   const isGlobal = scalarText(mode) === "global";
   if (mode !== undefined && !isGlobal && scalarText(mode) !== "replicated")
-    c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, 'give it a workload file, with type = "job"');
+    c.note(
+      "refused",
+      mode.place,
+      `${mode.place.key} cannot be carried over`,
+      'write replicated or global; a job needs a workload file, with type = "job"',
+    );
   const getsNewKeys = !runsAsBefore(c, service) && c.network?.supports("processSettings") !== false;
   return {
     instances: instances && Number(instances),

@@ -113,7 +113,7 @@ export class Conversion {
         const { isRefused, remedy } = explainLeftover(prefix, key) ?? {};
         if (remedy === undefined) this.note("refused", place, `${place.key} is not known`, adviseOnUnknownKey(prefix, key));
         else if (isRefused === true) this.note("refused", place, `${place.key} cannot be carried over`, remedy);
-        else this.note("changed", place, `${place.key} is left out`, remedy);
+        else this.note("changed", place, `${place.key} is left out`, suggestDeployKey(prefix, key) ?? remedy);
       }
   }
 
@@ -122,6 +122,12 @@ export class Conversion {
     const written = relative(this.#target, path).replaceAll(sep, "/");
     return literal(/^\.\.(?:\/|$)/.test(written) || isAbsolute(written) ? written : `./${written}`);
   }
+}
+
+/** A misspelt `replicas` would leave the service with one instance. */
+function suggestDeployKey(prefix: string, key: string): string | undefined {
+  const meant = prefix === "deploy" ? nearest(key, ["replicas", "resources", "restart_policy", "mode"]) : undefined;
+  return meant === undefined || meant === key ? undefined : `did you mean ${meant}?`;
 }
 
 export type Take = (key: string) => Node | undefined;

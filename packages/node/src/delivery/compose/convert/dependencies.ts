@@ -5,6 +5,8 @@ import { hostNamesOf } from "./names.ts";
 import { mentionsHost } from "./mentions.ts";
 import { networksOf } from "./networks.ts";
 
+const conditions = ["service_started", "service_healthy", "service_completed_successfully"];
+
 /** All names are those of the Compose file. */
 export class Dependencies {
   /** Services that others wait for to end, each after those that it waits for. */
@@ -35,6 +37,14 @@ export class Dependencies {
             );
           return [];
         }
+        // Compose refuses it. Releases up to 0.7.0 took it, so it is only a warning.
+        if (condition !== undefined && !conditions.includes(condition))
+          conversion.note(
+            "changed",
+            entry.place,
+            `${entry.place.key}.condition is not known, and counts as service_healthy`,
+            `write one of: ${conditions.join(", ")}`,
+          );
         if (condition === "service_completed_successfully") jobs.add(other);
         return other;
       });

@@ -87,7 +87,7 @@ function checkMode(c: Conversion, mode: Node | undefined): void {
   const remedy =
     other === undefined
       ? "remove it, and name the network in networks"
-      : `make ${other} a service of this project, and write service:${other}`;
+      : `write service:${other}; that must be a service of this project`;
   c.note("refused", mode.place, `${mode.place.key} cannot be carried over`, remedy);
 }
 
