@@ -1,10 +1,9 @@
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import {
   listApplicationNames,
-  listRemovedWriters,
   nameInBlueprint,
   type Application,
   type ClusterState,
@@ -13,7 +12,7 @@ import { listStoredVolumes } from "@aether/node/internal/delivery/compose/conver
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
-import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
 
@@ -24,18 +23,14 @@ export async function readClusterState(api: Api, application: Application, ownTe
   const isTenant = (application.tenant ?? ownTenant) !== undefined;
   const grants = !isTenant && levelSupports(featureLevel, "hostAccess") ? (await clientOf(api).hostGrants.list()).grants : [];
   const names = listApplicationNames(application);
-  const volumes = listStoredVolumes(application.name, (await allItems(api, volumesRoute, {})).items, application.renames);
-  const { specs, routes } = await readRunning(api, application);
   return {
     featureLevel,
     isTenant,
     isEnforcing:
       levelSupports(featureLevel, "privateNetwork") && (await clientOf(api).cluster.level()).isNetworkEnforced === true,
     hasHostNetworkGrant: grants.some((grant) => names.includes(grant.application) && grant.access.includes("host-network")),
-    volumes,
-    specs,
-    routes,
-    removed: await readRemoved(api, listRemovedWriters(application, { volumes, specs })),
+    volumes: listStoredVolumes(application.name, (await allItems(api, volumesRoute, {})).items, application.renames),
+    ...(await readRunning(api, application)),
   };
 }
 
@@ -54,14 +49,4 @@ async function readRunning(api: Api, application: Application): Promise<Pick<Clu
   const routes = new Map<string, readonly Route[]>();
   for (const service of own) routes.set(nameInBlueprint(application, nameInApplication(service)), service.routes);
   return { specs, routes };
-}
-
-/** A workload that the caller cannot read counts as purged, which leaves the choice to the file. */
-async function readRemoved(api: Api, writers: ReadonlyMap<string, string>): Promise<ClusterState["removed"]> {
-  const removed = new Map<string, Template | "purged">();
-  for (const [service, workload] of writers) {
-    const shown = await orNull(readWorkload(api, workload));
-    removed.set(service, shown?.spec.template ?? "purged");
-  }
-  return removed;
 }

@@ -6,7 +6,6 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
 
 interface Cluster {
   readonly featureLevel?: number;
@@ -36,10 +35,9 @@ function playCluster({
   const template = {
     resources: {},
     ports: [],
-    mounts: [],
     memoryLimitBytes,
     volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
-    container: { hostname, assets: copies.map((path) => ({ path })) },
+    container: { assets: copies.map((path) => ({ path })) },
   };
   const page = {
     index: 1,
@@ -51,16 +49,11 @@ function playCluster({
       id: `web.0.${name}`,
       fullName: `shop/web.0.${name}`,
       usedBytes,
-      workload: "web",
+      lastHostName: state === "removed" ? (hostname ?? null) : undefined,
     })),
   };
   const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template, labels } };
-  const call = async (...request: readonly unknown[]) => {
-    if (state === "purged" && JSON.stringify(request).includes("/workloads/"))
-      throw new Failure(exit.notFound, "", "", "not_found");
-    return answer;
-  };
-  return { call, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
+  return { call: async () => answer, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
 }
 
 async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<string, string>> = {}, flag = "") {

@@ -65,6 +65,8 @@ export const VolumeShown = named(
     inUse: Schema.Boolean,
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */
     usedBytes: Schema.optionalKey(Count),
+    /** The `hostname` of the removed container that has written to it, or null if that had none. From 0.8.0 on. */
+    lastHostName: Schema.optionalKey(TextOrNull),
     replication: Schema.NullOr(ReplicationShown),
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),

@@ -19,6 +19,8 @@ import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { volumeFailsOver } from "../failover/automatic.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -60,11 +62,20 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     ...(rival && { rival: rival.node }),
     workload: workloadOfVolume(world, id),
     ...(row.shortName !== undefined && { users: usersOfVolume(world, id).map((user) => user.id) }),
+    ...showLastHostName(world, volume),
     readers: readersOf(world, volume).map((each) => each.id),
     ...(isStandalone(id) && { standalone: showStandalone(world, volume) }),
     ...showSpareCopy(world, id),
     ...showCopies(world, row),
   };
+}
+
+/** A removed workload's row stays with its volumes, unless somebody purges it. */
+export function showLastHostName(world: World, { id, row }: Volume): Pick<VolumeShown, "lastHostName"> {
+  const writer = world.get(workloads, workloadOfVolume(world, id))?.row;
+  if (writer === undefined || !isRemoved(writer.wanted) || (writer.spec.tenant ?? null) !== row.tenant) return {};
+  const { kind, container } = writer.spec.template;
+  return kind === "container" ? { lastHostName: container?.hostname ?? null } : {};
 }
 
 const showStandalone = (world: World, volume: Volume): NonNullable<VolumeShown["standalone"]> => ({

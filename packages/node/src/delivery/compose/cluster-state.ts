@@ -1,7 +1,7 @@
 /** What a project becomes depends on what runs. The command asks the API for that, and a git source reads the world. */
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { StoredVolume } from "./convert/stored-volumes.ts";
 
 export type Application = Pick<Blueprint, "name" | "tenant" | "renames">;
@@ -16,8 +16,6 @@ export interface ClusterState {
   readonly volumes: readonly StoredVolume[];
   /** Of the services and jobs, by the names that the blueprint gives them. */
   readonly specs: ReadonlyMap<string, WorkloadSpec>;
-  /** What the services of `listRemovedWriters` last ran with. A removed service's workload stays with its volumes, unless it is purged. */
-  readonly removed: ReadonlyMap<string, Template | "purged">;
   readonly routes: ReadonlyMap<string, readonly Route[]>;
 }
 
@@ -28,19 +26,3 @@ export const listApplicationNames = ({ name, renames }: Application): readonly s
 
 export const nameInBlueprint = ({ renames }: Application, present: string): string =>
   renames?.parts?.find(({ from }) => from === present)?.to ?? present;
-
-/** The ids of the workloads of the services that have left volumes behind, by the names of those services. */
-export function listRemovedWriters(
-  { name }: Application,
-  { volumes, specs }: Pick<ClusterState, "volumes" | "specs">,
-): ReadonlyMap<string, string> {
-  const writers = new Map<string, string>();
-  for (const { own, workload } of volumes) {
-    if (workload === undefined) continue;
-    // A shared volume keeps only its writer's id, which is the service's name, or the application's name and that.
-    const services = own === undefined ? [workload, workload.replace(`${name}-`, "")] : [own.service];
-    if (services.some((service) => specs.has(service))) continue;
-    for (const service of services) writers.set(service, workload);
-  }
-  return writers;
-}

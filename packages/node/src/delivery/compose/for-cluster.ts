@@ -39,13 +39,13 @@ export function reviseDraft(target: Target): Target {
 
 export function convertForCluster(target: Target, described: ServiceImages): Imported & ReturnType<typeof fitLimits> {
   const { input, cluster } = target;
-  const { volumes, removed, isTenant, isEnforcing } = cluster;
+  const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
   const routed = [...cluster.routes].flatMap(([name, routes]) => (routes.length > 0 ? name : []));
   const earlierServices = target.restartsAll === true ? [] : listEarlierServices(cluster);
   const network = { supports, isEnforcing, routed, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
   const running = new Map(Array.from(cluster.specs, ([name, { template }]) => [name, template]));
-  const destination = { volumes, running, removed, lacksMountOptions: !supports("mountOptions"), isTenant };
+  const destination = { volumes, running, lacksMountOptions: !supports("mountOptions"), isTenant };
   // A service keeps its volumes, also if its new image does not declare them.
   const images = new Map(
     Array.from(described, ([name, image]) => [name, { ...image, mounted: running.get(name)?.volumes ?? [] }]),

@@ -15,8 +15,6 @@ export interface Destination {
   readonly isTenant?: boolean;
   /** What the services and jobs run with now, by the names that the blueprint gives them. */
   readonly running?: ReadonlyMap<string, Template>;
-  /** What the removed services last ran with, if they have left data. */
-  readonly removed?: ReadonlyMap<string, Template | "purged">;
   /** Filled binds are read-only copies, as up to 0.6.0, because the project is refused with their volumes. */
   readonly needsCopies?: boolean;
 }
@@ -26,8 +24,10 @@ export interface StoredVolume {
   readonly name: string;
   readonly sizeBytes?: number | undefined;
   readonly usedBytes?: number | undefined;
-  /** The id of the workload that has written to it last. */
-  readonly workload?: string | undefined;
+  /** The names that the service which writes to it may have. */
+  readonly writerNames?: readonly string[];
+  /** Of that service, once it is removed. Null if it had none, and undefined if the cluster does not know. */
+  readonly lastHostName?: string | null | undefined;
   /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
   readonly own?: { readonly service: string; readonly from: string };
 }
@@ -50,18 +50,21 @@ export function listStoredVolumes(
     readonly sizeBytes?: number;
     readonly usedBytes?: number;
     readonly workload?: string;
+    readonly lastHostName?: string | null;
   }[],
   { application: formerApplication = application, parts = [] }: Renames = {},
 ): readonly StoredVolume[] {
   const hasVolumes = volumes.some(({ fullName }) => fullName?.startsWith(`${application}/`));
   const prefix = `${hasVolumes ? application : formerApplication}/`;
-  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes, usedBytes, workload }): StoredVolume[] => {
+  return volumes.flatMap(({ id, fullName = "", deleting, sizeBytes, usedBytes, workload = "", lastHostName }): StoredVolume[] => {
     if (deleting || !fullName.startsWith(prefix)) return [];
     const [first = "", slot, name] = fullName.slice(prefix.length).split(".");
-    if (name === undefined) return [{ name: first, sizeBytes, usedBytes, workload }];
+    const facts = { sizeBytes, usedBytes, lastHostName };
+    // A shared volume keeps only its writer's id, which is the service's name, or the application's name and that.
+    if (name === undefined) return [{ name: first, ...facts, writerNames: [workload, workload.replace(`${application}-`, "")] }];
     const service = parts.find(({ from }) => from === first)?.to ?? first;
     return slot === "0"
-      ? [{ name, sizeBytes, usedBytes, workload, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }]
+      ? [{ name, ...facts, writerNames: [service], own: { service, from: id.slice(0, id.lastIndexOf(".")) } }]
       : [];
   });
 }

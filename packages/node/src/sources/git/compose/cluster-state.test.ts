@@ -9,11 +9,10 @@ it.each([
   ["a shared", `${queue}volumes = [{ name = "data", path = "/data" }]\n[[volumes]]\nname = "data"\nsize = "1GiB"`],
 ])("the host name of a removed service is known while %s volume is kept", async (_whose, text) => {
   const site = siteAtLevel(8);
-  const readRemoved = () => readClusterState(site.world, { name: "blog", tenant: undefined }).removed;
   await site.deploy(queue.replace("rabbit", "namesake"));
   await site.deploy(`name = "blog"\n${text}`);
-  expect(readRemoved().size).toBe(0);
   await site.order("RemoveService", "blog-queue");
   await site.pass(60_000);
-  expect(readRemoved().get("queue")).toMatchObject({ container: { hostname: "rabbit" } });
+  const { volumes } = readClusterState(site.world, { name: "blog", tenant: undefined });
+  expect(volumes).toMatchObject([{ writerNames: expect.arrayContaining(["queue"]), lastHostName: "rabbit" }]);
 });

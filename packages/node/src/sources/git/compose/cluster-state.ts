@@ -11,17 +11,16 @@ import { usedBytesOf } from "@aether/core/internal/storage/volume/usage";
 import { grantedAccess } from "@aether/core/internal/workloads/host-grant/state";
 import { shortNameOf } from "@aether/core/internal/workloads/names/names";
 import { fullNameField } from "@aether/core/internal/workloads/names/resolve";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import {
   listApplicationNames,
-  listRemovedWriters,
   nameInBlueprint,
   type Application,
   type ClusterState,
 } from "../../../delivery/compose/cluster-state.ts";
 import { listStoredVolumes } from "../../../delivery/compose/convert/stored-volumes.ts";
+import { showLastHostName } from "@aether/core/internal/storage/volume/show";
 import { workloadOfVolume } from "@aether/core/internal/workloads/placement/volume-users";
-import { workloads } from "@aether/core/internal/workloads/workload/state";
 
 /** It reads only what belongs to the application's tenant. */
 export function readClusterState(world: World, application: Application): ClusterState {
@@ -39,19 +38,12 @@ export function readClusterState(world: World, application: Application): Cluste
     }
     for (const { id, row } of jobsOf(world, { application: name, tenant })) specs.set(nameOf(id), row.spec);
   }
-  const stored = listStoredVolumes(application.name, listVolumes(world, tenant), application.renames);
-  const removed = new Map<string, Template | "purged">();
-  for (const [service, workload] of listRemovedWriters(application, { volumes: stored, specs })) {
-    const spec = world.get(workloads, workload)?.row.spec;
-    removed.set(service, spec !== undefined && spec.tenant === application.tenant ? spec.template : "purged");
-  }
   return {
     featureLevel: featureLevelOf(world),
     isEnforcing: isNetworkEnforced(world),
     isTenant: tenant !== null,
     hasHostNetworkGrant: names.some((name) => grantedAccess(world, name, tenant).includes("host-network")),
-    volumes: stored,
-    removed,
+    volumes: listStoredVolumes(application.name, listVolumes(world, tenant), application.renames),
     specs,
     routes,
   };
@@ -68,6 +60,7 @@ const listVolumes = (world: World, tenant: string | null) =>
       ...fullNameField(world, id),
       deleting: row.wanted === "deleted",
       workload: workloadOfVolume(world, id),
+      ...showLastHostName(world, volume),
       sizeBytes: row.sizeBytes,
       ...(usedBytes !== null && { usedBytes }),
     };
