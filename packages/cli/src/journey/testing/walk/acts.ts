@@ -1,6 +1,6 @@
 /** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
 import { volumeOf } from "./blueprint.ts";
-import { followMovedTag } from "./compose-procedures.ts";
+import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
 import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
 import { attachNewComputer, changeAddress, rebuildCluster } from "./loss-procedures.ts";
@@ -9,9 +9,9 @@ import { type Application, type Model, type Store, isDeployed, isSettled } from 
 import { interrupted, overlapping, type Move } from "./move.ts";
 import { plantedFaults } from "./planted-faults.ts";
 import * as operator from "./procedures.ts";
-import { deployByProposal } from "./proposal.ts";
 import { killAsRehearsed } from "./rehearsal.ts";
 import { membersMax } from "./site.ts";
+import { deployByAssistant, deployByPipeline, deployByProposal } from "./team-procedures.ts";
 
 const always = (): boolean => true;
 const isWebUp = (application: Application): boolean => expected.shouldServe(application, "web");
@@ -20,6 +20,8 @@ const forgetReplaced = (_: Application, model: Model): void => expected.forgetRe
 const anyAbsence = ["drained", "dead"] as const;
 
 const deploy: Move = { when: isWebUp, expect: expected.release, run: operator.deploy };
+
+const deployWithoutGit: Move = { ...deploy, when: (application) => isWebUp(application) && !application.followsGit };
 
 const deployBad = (fault: "web" | "migrate"): Move => ({
   when: isWebUp,
@@ -169,10 +171,11 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       when: (application) =>
         isWebUp(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
     },
-    proposed: { ...deploy, when: (application) => isWebUp(application) && !application.followsGit, run: deployByProposal },
+    proposed: { ...deployWithoutGit, run: deployByProposal },
+    assistant: { ...deployWithoutGit, site: "local", run: deployByAssistant },
+    pipeline: { ...deployWithoutGit, site: "local", run: deployByPipeline },
     canary: {
-      when: (application) => isWebUp(application) && !application.followsGit,
-      expect: expected.release,
+      ...deployWithoutGit,
       async run(scene) {
         await scene.aether(`deploy ${operator.writeBlueprint(scene, scene.after, { isCanary: true })}`);
         await scene.aether(`app promote ${scene.name}/web --full --wait`);
@@ -285,6 +288,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
     export: { when: always, run: operator.compareExport },
     attach: { when: always, site: "hosts", run: attachNewComputer },
+    compose: { when: always, site: "hosts", run: serveComposeProject },
     images: { when: always, site: "local", run: followMovedTag },
     disk: { when: isDeployed, run: operator.findDatabaseOnDisk },
     "set-address": { when: always, site: "hosts", isSlow: true, disturbsAll: true, run: changeAddress },

@@ -3,10 +3,32 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { hasRegistry, pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
 import { saveImage } from "../../../testing/image-archive.ts";
+import { eventually } from "../eventually.ts";
+import { hostOf } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
 import type { Scene } from "./move.ts";
+import { pollMs } from "./nodes.ts";
 
 const projectOf = ({ model }: Scene): string => `project${model.period}`;
+
+export async function serveComposeProject(scene: Scene): Promise<void> {
+  const { site, nodes, aether } = scene;
+  const project = projectOf(scene);
+  const host = hostOf(project, "web");
+  await applyProject(scene, {
+    image: "ledger",
+    command: ["sh", "-c", `echo ${project} >/tmp/index.html; exec httpd -f -p 8000 -h /tmp`],
+    stop_grace_period: "1s",
+    expose: [8000],
+    "x-aether": { image: site.image, routes: [{ host }] },
+  });
+  for (const url of nodes.entrances.values())
+    await eventually(45_000, pollMs, async () => {
+      const { body, error } = await site.get({ url, host });
+      if (body.trim() !== project) throw new Fault("a Compose project does not serve", error + body);
+    });
+  await aether(`app remove ${project} --yes`);
+}
 
 /** The service has no instance, because a local cluster may lack a container engine. */
 export async function followMovedTag(scene: Scene): Promise<void> {

@@ -1,6 +1,7 @@
 /** What an operator does with several commands, as the manual describes it. */
 import { join } from "node:path";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
+import { eventually } from "../eventually.ts";
 import { formatBlueprint, volumeOf, type Variation } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
 import { formatKey, listDeployed, type Application, type Backup, type ClusterBackup } from "./model.ts";
@@ -168,7 +169,13 @@ export async function replaceDeadNode(scene: Scene, giveUp: (node: string) => st
 
 /** While another node is dead, this can cost the quorum until both are back. */
 export async function killLeader({ site, nodes }: Scene): Promise<void> {
-  const { leader } = await site.terminal.readJson<{ leader: string }>("cluster status");
+  // The step before may have caused an election that still runs.
+  const leader = await eventually(15_000, 500, async () => {
+    const status = await site.terminal.readJson<{ leader: string | null }>("cluster status");
+    if (status.leader !== null) return status.leader;
+    site.terminal.record(`# no leader: ${JSON.stringify(status)}`);
+    throw new Fault("the cluster has no leader", JSON.stringify(status));
+  });
   await site.killMember(leader);
   await nodes.bringBack();
   await site.terminal.run({ line: "cluster start" });

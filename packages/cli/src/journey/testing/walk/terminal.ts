@@ -5,6 +5,8 @@ import type { Ended, Operator, Running } from "../../../testing/operator.ts";
 import { Fault } from "./fault.ts";
 import type { Credentials } from "./http.ts";
 
+export type Environment = Readonly<Record<string, string>>;
+
 export interface Command {
   /** Without `aether`. It is split at spaces, and may use `$VARIABLE`. */
   readonly line: string;
@@ -12,6 +14,8 @@ export interface Command {
   readonly code?: number;
   /** Keeps a field of the command's JSON in a variable of the shell. */
   readonly keep?: { readonly field: string; readonly variable: string };
+  /** For this command only, such as the home of another person. */
+  readonly environment?: Environment;
 }
 
 export class Terminal {
@@ -60,12 +64,13 @@ export class Terminal {
   }
 
   /** `wrap` puts the script's line into its place, such as the background. */
-  begin({ line, keep }: Command, wrap = (typed: string) => typed): Running {
+  begin({ line, keep, environment = {} }: Command, wrap = (typed: string) => typed): Running {
     const whole = keep === undefined ? line : `${line} -o json`;
     const typed = keep === undefined ? `aether ${whole}` : `aether ${whole} >${keep.variable}.json`;
-    this.script.push(wrap(typed));
+    const assignments = Object.entries(environment).map(([name, value]) => `${name}='${value}' `);
+    this.script.push(assignments.join("") + wrap(typed));
     const startedAt = new Date();
-    const running = this.#spawn(whole);
+    const running = this.#spawn(whole, environment);
     void running.ended.then(({ code, signal, stdout, stderr }) => {
       const summary = `${startedAt.toISOString()}, ${Date.now() - startedAt.getTime()} ms, exit ${code ?? signal}`;
       this.transcript.push(`$ aether ${whole}  # ${summary}\n${stderr}${keep === undefined ? stdout : ""}`);
@@ -87,14 +92,20 @@ export class Terminal {
   }
 
   /** For commands that change nothing. They stay out of the script. */
-  read(line: string): Promise<Ended> {
-    return this.#spawn(line).ended;
+  read(line: string, environment: Environment = {}): Promise<Ended> {
+    return this.#spawn(line, environment).ended;
   }
 
-  async readJson<Shape>(line: string): Promise<Shape> {
-    const ended = await this.read(`${line} -o json`);
+  async readJson<Shape>(line: string, environment?: Environment): Promise<Shape> {
+    const ended = await this.read(`${line} -o json`, environment);
     if (ended.stdout === "") throw describeFailure(line, ended);
     return JSON.parse(ended.stdout) as Shape;
+  }
+
+  /** For a client that starts the command itself. */
+  describeProcess(line: string, environment: Environment): { command: string; args: string[]; env: Environment } {
+    const { node, command, folder } = this.#operator;
+    return { command: node, args: [command, ...line.split(" ")], env: { HOME: folder, ...environment } };
   }
 
   async close(): Promise<void> {
@@ -103,10 +114,10 @@ export class Terminal {
     await Promise.all([...this.#running].map(({ ended }) => ended));
   }
 
-  #spawn(line: string): Running {
+  #spawn(line: string, environment: Environment): Running {
     if (this.#isClosed) throw new Error("the terminal is closed");
     const expanded = line.replaceAll(/\$(\w+)/g, (_, variable: string) => this.variables.get(variable) ?? "unknown");
-    const running = this.#operator.begin(expanded.split(" "), { COLUMNS: "200" }, this.folder);
+    const running = this.#operator.begin(expanded.split(" "), { COLUMNS: "200", ...environment }, this.folder);
     this.#running.add(running);
     void running.ended.then(() => this.#running.delete(running));
     return running;
