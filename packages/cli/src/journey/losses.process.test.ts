@@ -128,10 +128,11 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     const overtaken = operator.begin(rebuild.split(" "));
     await overtaken.sees("validate configuration");
     git("update-ref", "refs/heads/main", latePush);
-    expect.soft(await overtaken.ended).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("still runs") });
+    expect.soft(await overtaken.ended).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("may still run") });
+    const [consent] = /--ignore-backup \w+/.exec(await aether(rebuild, exit.rejected)) ?? [];
     expect.soft(git("rev-parse", "main")).toBe(latePush);
 
-    expect(await aether(rebuild)).toContain("and all serves");
+    expect(await aether(`${rebuild} ${consent}`)).toContain("and all serves");
     expect(await visit()).toBe("rows: /first/second/third");
     expect(await aether("exec tally -- cat data/born")).toBe(born);
     expect(await aether("alert receiver list")).not.toContain("restored");

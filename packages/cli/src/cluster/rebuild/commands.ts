@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { file, ignoreCheck, tableAndJson, texts, timeout, yes } from "../../base/terminal/flags.ts";
+import { file, ignoreCheck, tableAndJson, text, texts, timeout, yes } from "../../base/terminal/flags.ts";
 
 export const rebuildCommand: CommandSpec = {
   path: ["cluster", "rebuild"],
@@ -20,6 +20,7 @@ export const rebuildCommand: CommandSpec = {
     texts("host", "HOST", "[USER@]ADDRESS of a new machine; repeat for each"),
     file("cluster-file", "FILE", "describes the new place; name, secret and backups stay the old ones"),
     file("from-backup", "SOURCE", "an older commit, or REPO[@COMMIT] in place of the remote"),
+    text("ignore-backup", "COMMIT", "go on without this later backup of the old cluster"),
     { name: "dry-run", kind: "switch", about: "show the plan and change nothing" },
     yes,
     ignoreCheck,

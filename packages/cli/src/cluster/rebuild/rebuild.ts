@@ -38,7 +38,7 @@ import { chooseSections, renderWithSecrets, saveSecrets, type Sections } from ".
 import { findLivingMembers, isResumable, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
-import { fetchNewest, ignoreLaterBackups, refuseLaterPush, type Origin } from "./unreached-cluster.ts";
+import { checkRemote, fetchNewest, firstSeenFile, ignoreLaterBackups, keepFirstSeen, type Origin } from "./unreached-cluster.ts";
 
 /** New hosts have yet to fetch every image. */
 const servingMs = 600_000;
@@ -63,6 +63,7 @@ export const run: Run = async (call, shell) => {
   }
   const newest = call.text("from-backup") === undefined ? old : await fetchNewest(recovery, shell);
   const file = await beginOrResume({ call, shell }, recovery, old, sections);
+  const firstSeen = await keepFirstSeen(firstSeenFile(shell.home, name), newest);
 
   const steps = new Steps(shell, true);
   const asked = { file, from, waitMs: call.duration("timeout") ?? null, rollback: false, ignored: call.texts("ignore-check") };
@@ -77,8 +78,9 @@ export const run: Run = async (call, shell) => {
 
   const connection = await connectContext(chooseContext(await readContexts(shell.home), name, undefined));
   const session = { api: connection.api, context: connection.context, call, shell };
-  await restoreApplications(session, steps, { recovery, old, newest }).finally(() => connection.close());
+  await restoreApplications(session, steps, { recovery, old, newest, firstSeen }).finally(() => connection.close());
   await rm(file);
+  await rm(firstSeenFile(shell.home, name), { force: true });
   return exit.done;
 };
 
@@ -133,11 +135,11 @@ async function restoreApplications(session: Session, { journal }: Steps, origin:
   const { volumes, notBack } = await restoreLostVolumes(session);
   await ignoreLaterBackups(session, origin, volumes);
   const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
-  await refuseLaterPush(session, origin);
+  const remote = await checkRemote(session, origin, journal.fromBackup?.commit);
   await resumeReceivers(api);
   shell.err(await askForSuspendedSources(api));
   // While something is missing, the old cluster's last commit stays the newest, so that another attempt begins from it too.
-  const isPushed = notBack.length === 0 && down.length === 0 && (await continueBackups(session));
+  const isPushed = remote === "checked" && notBack.length === 0 && down.length === 0 && (await continueBackups(session));
   const lastSteps = isPushed ? [pointNames] : [pointNames, appendByHand];
 
   // An interrupted run may have restored them all.

@@ -3,10 +3,14 @@
  * - The git remote refuses its pushes once the new cluster has pushed. A push before that shows that it lives, and stops the rebuild.
  * - The volumes' repositories cannot refuse it, so the new cluster ignores its later backups.
  */
+import { join } from "node:path";
+import { readIfThere, writeDurably } from "@aether/system/internal/durable-file";
 import { parseReplacedClusters, replacedClustersKey } from "@aether/core/internal/storage/backup/replaced-clusters";
 import type { VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { clientOf, once } from "../../base/context/api.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { shortCommit } from "../../base/repository/commit-text.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -20,6 +24,25 @@ export interface Origin {
   readonly old: BackedUpCluster;
   /** The remote's newest backup when this run began. */
   readonly newest: BackedUpCluster | null;
+  /** The remote's newest commit when the first run began. Null if that could not read the remote. */
+  readonly firstSeen: string | null;
+}
+
+/** What a rebuild expects as the remote's newest backup. */
+export interface Expected extends Pick<Origin, "firstSeen"> {
+  readonly restored: Pick<BackedUpCluster, "commit" | "at">;
+  readonly newClusterId: string;
+  /** `--ignore-backup`. */
+  readonly ignored: string | undefined;
+}
+
+export const firstSeenFile = (home: string, name: string): string => join(clusterFolder(home, name).root, "rebuild.commit");
+
+/** A later run must not take a push between the runs for what the rebuild began with. */
+export async function keepFirstSeen(file: string, newest: BackedUpCluster | null): Promise<string | null> {
+  const commit = (await readIfThere(file)) ?? newest?.commit ?? "";
+  await writeDurably(file, commit, 0o600);
+  return commit === "" ? null : commit;
 }
 
 /** Null if the remote cannot be read: it may be lost too. */
@@ -43,13 +66,37 @@ export async function ignoreLaterBackups(
   await settings.put(replacedClustersKey, once({ body: { value, description } }));
 }
 
-export async function refuseLaterPush({ shell, context }: Session, { recovery, newest }: Origin): Promise<void> {
-  if (newest === null) return;
+/** Throws if the old cluster has pushed since the rebuild began. A remote that was unreadable then may stay so, since it may be lost too. */
+export async function checkRemote(
+  { call, shell, context }: Session,
+  { recovery, old, firstSeen }: Origin,
+  restoredCommit = old.commit,
+): Promise<"checked" | "unreadable"> {
   const present = await fetchNewest(recovery, shell);
-  if (present === null || present.commit === newest.commit || present.row.clusterId === context.cluster.id) return;
+  if (present !== null) {
+    const restored = { commit: restoredCommit, at: old.at };
+    refuseLaterPush(present, { firstSeen, restored, newClusterId: context.cluster.id, ignored: call.text("ignore-backup") });
+    return "checked";
+  }
+  const doubt = `the remote's newest backup cannot be read, so the old ${recovery.name} may have newer data`;
+  if (choosePlace(recovery, call.text("from-backup")).repository === recovery.remote && firstSeen !== null)
+    throw new Failure(exit.notReady, doubt, "run this again");
+  shell.err(`warning: ${doubt}; nothing is pushed\n`);
+  return "unreadable";
+}
+
+export function refuseLaterPush(
+  { commit, at, row }: BackedUpCluster,
+  { firstSeen, restored, newClusterId, ignored }: Expected,
+): void {
+  if (commit === firstSeen || commit === restored.commit || row.clusterId === newClusterId) return;
+  // The copy that was restored may be ahead of a remote which has come back.
+  if (firstSeen === null && at <= restored.at) return;
+  if (ignored === commit || ignored === shortCommit(commit)) return;
   throw new Failure(
     exit.rejected,
-    `the old ${recovery.name} still runs: during the rebuild it has pushed a backup of ${momentText(present.at)}, so it may have newer data`,
-    `to go on with the new cluster, switch the old machines off and run this again; to remove the new one: aether cluster destroy ${recovery.name}`,
+    `the old ${row.name} has pushed commit ${shortCommit(commit)} of ${momentText(at)}, which this rebuild lacks: it may still run, with newer data`,
+    `switch the old machines off; to go on without that data, add --ignore-backup ${shortCommit(commit)}\n` +
+      `      to get that data, and lose what the new cluster has stored: aether cluster destroy ${row.name}; then run this again`,
   );
 }
