@@ -51,7 +51,7 @@ interface Options {
   readonly givenOverlapMs: number | undefined;
 }
 
-interface Rotating {
+export interface Rotating {
   readonly call: Invocation;
   readonly shell: Shell;
   readonly connection: Connection;
@@ -210,7 +210,7 @@ async function followToEnd(rotating: Rotating): Promise<ExitCode> {
  * Resolves with the rotation when it has ended or `--timeout` has passed; with `--detach`, at the first answer. These requests also get this
  * context its own new certificate.
  */
-async function pollRotation({ call, connection }: Rotating, progress: Follow): Promise<RotationShown> {
+export async function pollRotation({ call, connection }: Rotating, progress: Follow): Promise<RotationShown> {
   const deadline = performance.now() + (call.duration("timeout") ?? followMsDefault);
   for (;;) {
     const isPastDeadline = performance.now() >= deadline;
