@@ -36,7 +36,7 @@ export const isNetworkUnit = (name: string): boolean => new RegExp(`^${unitPatte
 /** udev(7): `NAME=` renames only network interfaces, and the network's files find an interface by its name. */
 export const namesInterface = (rules: string): boolean => /^[^#\n]*\bNAME\s*:?=\s*"/m.test(rules);
 
-/** No reading recognises a compiled program that holds the network. So a step that costs the host its default route fails, and is undone. */
+/** No reading recognises every compiled program that holds the network. So a step that costs the host its default route fails, and is undone. */
 export function guardingRoutes(host: LauncherHost, step: Step): Step {
   const apply: Step["apply"] = async (change) => {
     const before = await listRoutedFamilies(host);

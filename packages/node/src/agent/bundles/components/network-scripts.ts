@@ -2,6 +2,7 @@
  * Finds the user's own network setup among a role's files, by reading them. A wrong guess only leaves a file, or a unit, on the host.
  *
  * 1. A script or a boot file counts if it runs a command that sets up a network, and a unit if systemd starts it before the network.
+ *    A unit without such an order counts by its program (network-programs.ts).
  * 2. So does a script or a boot file that runs one of those.
  * 3. Last, so does every file that they, or the files of a known network service, name.
  */
@@ -9,6 +10,7 @@ import { readFile, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { LauncherHost } from "../launcher/component.ts";
 import { isNetworkFile, namesInterface } from "./host-network.ts";
+import { runsNetworkProgram } from "./network-programs.ts";
 
 const commands = [
   String.raw`ip(?: +-\S+)* +(?:a|addr|address|r|ro|route|rule) +(?:a|add|append|replace|change)`,
@@ -39,7 +41,13 @@ interface ReadFile {
 /** The paths of the role's files without which the host could lose its network. */
 export async function listNetworkFiles(host: LauncherHost, paths: Iterable<string>): Promise<readonly string[]> {
   const files: ReadFile[] = [];
-  for (const path of paths) files.push(parseFile(path, await readSmallFile(join(host.root, path))));
+  const rolePaths = new Set(paths);
+  for (const path of rolePaths) {
+    const text = await readSmallFile(join(host.root, path));
+    const file = parseFile(path, text);
+    const hasProgram = isUnitFile(path) && (await runsNetworkProgram(host.root, text, rolePaths));
+    files.push({ ...file, setsUpNetwork: file.setsUpNetwork || hasProgram });
+  }
 
   // A set's iteration also visits what is added meanwhile.
   const found = new Set(files.filter(({ setsUpNetwork }) => setsUpNetwork));

@@ -210,6 +210,12 @@ it("a script of the user's own that sets up the network stays, with the unit tha
     "etc/uplink.env": "ADDRESS=192.0.2.7/24",
     "etc/systemd/system/modem.service": "[Unit]\nBefore=network-online.target\n[Service]\nExecStart=/opt/modem/dial",
     "opt/modem/dial": "\u007fELF",
+    "etc/systemd/system/once.service": "[Service]\nType=oneshot\nExecStart=/opt/once\n[Install]\nWantedBy=multi-user.target",
+    "opt/once": "\u007fELF",
+    "etc/systemd/system/linkd.service": "[Service]\nExecStart=/opt/linkd",
+    "opt/linkd": `\u007fELF${"\0".repeat(5 * 65_536 - 8)}rtnl_addr_add\0`,
+    "etc/systemd/system/vlans.service": "[Service]\nExecStart=/usr/bin/python3 /opt/vlans.py",
+    "opt/vlans.py": "from pyroute2 import IPRoute",
     "etc/network/interfaces": "iface eth2 inet manual\n  up /opt/site/tune",
     "opt/site/tune": "#!/bin/sh\nethtool -K eth2 gro off",
     "etc/cron.d/routes": "@reboot root ip route replace default via 192.0.2.1",
@@ -218,6 +224,11 @@ it("a script of the user's own that sets up the network stays, with the unit tha
     "etc/systemd/system/gnb.service":
       "[Unit]\nAfter=network-online.target\nRequires=uplink.service\n[Service]\nExecStart=/opt/gnb/run",
     "opt/gnb/run": "#!/bin/sh\n# uplink-up has run: ip addr add\n. /etc/uplink.env\nip addr show; ip link set eth1 mtu 9000",
+    "etc/systemd/system/tunnel.service": "[Unit]\nAfter=network.target\n[Service]\nExecStart=/opt/tunnel",
+    "opt/tunnel": "\u007fELF\0rtnl_addr_add",
+    "etc/systemd/system/report.service": "[Service]\nType=oneshot\nExecStart=/opt/shop",
+    "etc/systemd/system/shop.service": "[Service]\nExecStart=/opt/shop\n[Install]\nWantedBy=multi-user.target",
+    "opt/shop": "\u007fELF",
     "opt/gnb/README": "First: ip addr add 192.0.2.7/24 dev eth1",
   };
   const files = { ...network, ...others };
