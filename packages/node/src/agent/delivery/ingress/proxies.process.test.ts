@@ -227,6 +227,16 @@ function drains(s: Stage): void {
     await expect.poll(() => s.rig.reportOf("shop")?.draining).toEqual([]);
   });
 
+  it.each([10, 3_600, 12_000])("sends a dropped GET with a cookie of %i bytes again, whole", async (bytes) => {
+    const a = await s.start("a");
+    const b = await s.start("b");
+    await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a, b)]));
+    const headers = { cookie: "c".repeat(bytes) };
+    for (let turn = 0; turn < 2; turn++)
+      expect(JSON.parse((await s.get("/echo/drop/a", { headers })).body)).toMatchObject({ headers });
+    expect(a.seen).toContain("GET /echo/drop/a");
+  });
+
   it("goes round a dead instance, and never sends a POST twice", async () => {
     const a = await s.start("a");
     const b = await s.start("b");

@@ -56,6 +56,10 @@ const bufferSpareBytes = 16_384;
 const rewriteBytes = 4_096;
 /** The command that sets a page must fit beside `rewriteBytes`. HAProxy may otherwise never read its end, and never answer. */
 const bufferBytesMin = 24_576;
+/** For each thread. HAProxy's default cache of free memory holds only ten of our buffers, and they push all else out of it. */
+const cacheBytes = 4 * 1024 * 1024;
+/** HAProxy copies the whole buffer of each GET, for a retry. Most requests fit into a small one, and the others get a large one. */
+const smallBufferBytes = 4_096;
 
 /** latency.map, which leads from a latency in milliseconds to its bucket in the histogram. */
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
@@ -169,6 +173,10 @@ const globalAndDefaults = (limits: Limits, { http2, hashes, uid = nobody }: Fram
     tune.bufsize ${Math.max(limits.headerBytes + bufferSpareBytes, bufferBytesMin)}
     tune.maxrewrite ${rewriteBytes}
     tune.http.maxhdr ${4 * headerLinesMax}
+    .if version_atleast(3.4)
+      tune.memory.hot-size ${cacheBytes}
+      tune.bufsize.small ${smallBufferBytes}
+    .endif
     ${http2 === "judged" && `lua-load-per-thread ${grpcScriptFile}`}
     ${hashes === "checked" && `lua-load ${hashScriptFile}`}
     ${process.getuid?.() === 0 && [`uid ${uid}`, `gid ${nobody}`]}
@@ -183,6 +191,9 @@ const globalAndDefaults = (limits: Limits, { http2, hashes, uid = nobody }: Fram
     timeout http-request ${limits.headerMs}
     timeout http-keep-alive ${limits.keepAliveMs}
     retry-on conn-failure empty-response
+    .if version_atleast(3.4)
+      option use-small-buffers l7-retries
+    .endif
     http-reuse always
     http-error status 400 ${plainText(limitAnswers(limits).badRequest)}
     http-error status 408 ${plainText(limitAnswers(limits).lateRequest)}

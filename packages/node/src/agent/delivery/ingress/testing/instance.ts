@@ -22,7 +22,10 @@ export interface TestInstance extends Instance {
   kill(): void;
 }
 
-/** It answers with its id. /echo adds what it was sent, /fail and /fail/ID have status 500, /drop closes the connection. Websockets echo. */
+/**
+ * It answers with its id. /echo adds what it was sent, /fail and /fail/ID have status 500, /drop and /echo/drop/ID close the connection.
+ * Websockets echo.
+ */
 export async function startInstance(id: string, kind: "http" | "tcp" = "http"): Promise<TestInstance> {
   const held = new Array<ServerResponse>();
   const seen = new Array<string>();
@@ -32,7 +35,7 @@ export async function startInstance(id: string, kind: "http" | "tcp" = "http"): 
     const body = await text(incoming).catch(() => "");
     seen.push(`${method} ${url}`);
     if (url === "/hold") held.push(response);
-    else if (url === "/drop") incoming.socket.destroy();
+    else if (url === "/drop" || url === `/echo/drop/${id}`) incoming.socket.destroy();
     else if (url === "/missing") response.writeHead(404).end(id);
     else if (url === "/slow") setTimeout(() => response.end(id), 120);
     else if (url.startsWith("/echo"))
