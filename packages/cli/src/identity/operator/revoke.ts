@@ -1,3 +1,4 @@
+import { isCloud, type Provider } from "@aether/core/internal/kernel/grammar";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { revokedTokensMax, type RevokedTokens } from "@aether/core/internal/identity/operator/tokens";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -40,6 +41,9 @@ export const run: Run = async (call, shell) => {
     const { rules = [] } = (await orNull(clientOf(connection.api).trustRules.list())) ?? {};
     if (rules.length > 0)
       shell.err(`note: these trust rules stay, whoever has set them: ${rules.map((rule) => rule.name).join(", ")}\n`);
+    const cluster = await orNull(clientOf(connection.api).cluster.get());
+    if (cluster !== null && isCloud(cluster.provider as Provider))
+      shell.err(`note: if they have credentials for ${cluster.provider}, withdraw those too: they lead to the cluster secret\n`);
     if (login !== undefined)
       shell.err("note: they can log in again while the provider has them in a group with a role, or a trust rule admits them\n");
     if (pending.length > 0) shell.err("note: a member that is down or cut off learns of it when it catches up\n");
