@@ -138,3 +138,12 @@ it("a node's disk holds the volumes whose primary it is, the replicas of silent 
   bench.apply([AgentLost.of("a1", {})]);
   expect(formatStakes(findStakesOfDisk(bench.world, "a2"))).toEqual(["volume db.0.data is deleted (1 GiB on a2, no backup)"]);
 });
+
+it("a daemon's volume is said to start empty only if no node has kept it", () => {
+  const bench = new StakesBench();
+  const files = { "logs.toml": workloadText(`type = "daemon"\n${volumeText()}`) };
+  expect(bench.stakes(files).lines).toEqual(["volume logs.*.data starts empty"]);
+  const binding = { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null } as const;
+  bench.apply([VolumeBound.of("logs.a1.data", binding), VolumeUsed.of("logs.a1.data", {})]);
+  expect(bench.stakes(files).lines).toEqual([]);
+});

@@ -13,7 +13,14 @@ import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeA
 import { describeVolume, nameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { applicationSlot, applicationVolumeIds, isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
+import {
+  applicationSlot,
+  applicationVolumeIds,
+  isReader,
+  isStandalone,
+  slotOf,
+  volumeIdOf,
+} from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
@@ -180,7 +187,7 @@ function findEmpty(
   return claims.flatMap(({ old, next }) => {
     if (next === undefined) return [];
     const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
-    const fresh = plannedVolumes(next, old).filter(({ id }) => after.get(volumes, id)?.row.wanted !== "kept");
+    const fresh = plannedVolumes(next, old).filter(({ id }) => !isKept(after, next, id));
     return fresh.flatMap(({ id, firstId, sizeBytes, isSeeded }): VolumeAtStake | [] => {
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
@@ -202,6 +209,13 @@ function findEmpty(
       };
     });
   });
+}
+
+/** `*` stands for the nodes of a daemon, which finds its data again if one of them has kept the volume. */
+function isKept(world: World, claim: Claim, id: string): boolean {
+  if (slotOf(id) !== "*") return world.get(volumes, id)?.row.wanted === "kept";
+  const ofNodes = namedVolumes(world, claim).filter(({ row }) => row.wanted === "kept");
+  return ofNodes.some((volume) => volume.id === id.replace("*", volume.row.node));
 }
 
 /** The volumes with data that this name has had under the same owner, and that the claim does not name. */
