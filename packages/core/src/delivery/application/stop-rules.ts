@@ -133,8 +133,14 @@ function listWarnings(world: World, service: Service, kind: OrderKind, together:
     return names.map((used) => `${name} uses ${used}, which is stopped; to start it: aether app start ${used}`);
   }
   if (row.isStopped === true) return [];
-  const users = others.filter((other) => !endsUpStopped(other.row) && uses(other, service));
-  return [...belowMinimum(world, service, 0), ...users.map((user) => `${fullNameOf(world, user.id)} uses ${name}, and runs on`)];
+  const ofUsers = others.flatMap((other) => {
+    if (endsUpStopped(other.row)) return [];
+    const user = fullNameOf(world, other.id);
+    if (other.row.stable?.spec.template.container?.networkOf === id)
+      return `${user} is in the network of ${name}, and goes down with it`;
+    return uses(other, service) ? `${user} uses ${name}, and runs on` : [];
+  });
+  return [...belowMinimum(world, service, 0), ...ofUsers];
 }
 
 const uses = ({ row: { stable } }: Service, used: Service): boolean =>

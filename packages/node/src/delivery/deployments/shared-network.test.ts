@@ -107,3 +107,8 @@ it("a blueprint that omits a side container cannot take its network, until that 
   await site.order("RemoveService", "client");
   expect(deployOwner("")).toBe("accepted");
 });
+
+it("the stop of an owner warns of its side container", async () => {
+  const site = await deployedOnFirstNode();
+  expect(JSON.stringify(site.try({ type: "StopService", id: "vpn" }))).toContain("shop/client is in the network of shop/vpn");
+});
