@@ -31,6 +31,10 @@ export type Goal = "rest" | "end" | "back";
 /** About 3 s before noting that a deployment is stuck: a healthy one may briefly wait for an auction too. */
 const pollsBeforeNote = 15;
 
+/** An instance that has its node, and waits there for its predecessor or for another service, is usually in no trouble. */
+export const countPollsBeforeNote = ({ reason }: Pick<DeploymentShown, "reason">): number =>
+  reason.includes(": it waits for ") ? 10 * pollsBeforeNote : pollsBeforeNote;
+
 /** Polls `probe` for a result, also through a change of leader. The timeout starts again whenever the text of its progress changes. */
 export async function followUntil<A>(
   { call, shell }: Following,
@@ -62,6 +66,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
   const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
   if (following.call.switched("detach")) return await read();
   const progressLine = progressLines(following.shell.errIsTerminal);
+  const noted = new Set<string>();
   const stuckPolls = new Map<string, number>();
   const reportInstances = instanceReporter();
   // Without --timeout this waits for ever, because a deployment has deadlines of its own.
@@ -79,7 +84,9 @@ async function followDeployments(following: Following, ids: readonly string[], g
         const polls = (stuckPolls.get(one.id) ?? 0) + 1;
         stuckPolls.set(one.id, polls);
         if (polls % pollsBeforeNote === 0 && goal !== "back") await giveUpIfUnrunnable(following, one);
-        if (polls === pollsBeforeNote) tell(`note: ${text}`);
+        if (noted.has(one.id) || polls < countPollsBeforeNote(one)) continue;
+        noted.add(one.id);
+        tell(`note: ${text}`);
       }
       const isOver = all.every(({ state }) => isFinal(state));
       // Following ends early when at least one deployment rests, and none of the others has a step to go.
