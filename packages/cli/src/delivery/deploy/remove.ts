@@ -10,6 +10,8 @@ import { readServices, serviceOf, servicesNamed, withApplications } from "./targ
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
+import { orNull } from "../../base/placement/read.ts";
+import { listUsersFirst, readSharedStakes } from "./removal.ts";
 
 const patienceMs = 600_000;
 
@@ -28,9 +30,11 @@ export const run: Run = (call, shell) =>
     const removals = services.map((service) => RemoveService.unparsed(service, {}));
     // The question below says what stops serving.
     const { volumes } = await readAllStakes(api, removals);
-    shell.err(stakesText({ volumes, serving: [] }));
+    const shared = isWhole && named[1] !== undefined ? await orNull(readSharedStakes(api, named[1].application)) : null;
+    const unlisted = shared?.filter((stake) => volumes.every(({ volume }) => volume !== stake.volume)) ?? [];
+    shell.err(stakesText({ volumes: [...volumes, ...unlisted], serving: [] }));
     await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
-    for (const service of services) await clientOf(api).applications.remove(service, once());
+    for (const service of listUsersFirst(named)) await clientOf(api).applications.remove(service, once());
     const state = call.switched("detach")
       ? "being removed"
       : await followUntil(

@@ -180,6 +180,8 @@ export const ServiceShown = named(
     minAvailable: Schema.optionalKey(Count),
     /** Its routes answer visitors with 503. Absent if they do not. */
     isInMaintenance: Schema.optionalKey(Schema.Literal(true)),
+    /** It runs once, and all its instances have exited with 0. From 0.8.0 on. */
+    hasCompleted: Schema.optionalKey(Schema.Literal(true)),
     /** The instances that a person has stopped one by one, such as "web.2". Absent if there are none. */
     stoppedInstances: Schema.optionalKey(Texts),
     /** A stop, start or restart that has not ended. `waitsFor` is null once it is the service's turn. */

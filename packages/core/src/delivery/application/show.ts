@@ -16,15 +16,16 @@ import { showInstanceProgress } from "./instance-progress.ts";
 import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
-import { computeSides, hasAllTraffic, type Side, type Sides } from "./sides.ts";
+import { computeSides, hasAllTraffic, hasCompleted, type Side, type Sides } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
-import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts";
+import { findStopInTheWay, findTurnObstacle } from "./stops.ts";
 import { grantedAccess } from "../../workloads/host-grant/state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { countWanted } from "./per-node.ts";
+import { hasLiveInstance } from "./service-order.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -57,6 +58,7 @@ export function showService(world: World, service: Service, now: number): Servic
     floor,
     scaled,
     ...showStops(world, service),
+    ...(sides.stable !== undefined && hasCompleted(sides.stable) && { hasCompleted: true }),
     ...(world.get(routings, service.id)?.row.maintenance !== undefined && { isInMaintenance: true }),
     ...(service.row.settings.minAvailable !== null && { minAvailable: service.row.settings.minAvailable }),
     trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),

@@ -13,6 +13,7 @@ import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/s
 import type { Service, ServiceRow } from "./state.ts";
 import { isWithinSlots, listExpectedNodes } from "./per-node.ts";
 import { isPassedOver } from "../../scheduling/plan/unfit-node.ts";
+import { outlastsUsers } from "./service-order.ts";
 
 export interface Side {
   readonly release: ServiceRelease;
@@ -56,7 +57,10 @@ export function computeSides(world: World, service: Service): Sides {
     running: side === undefined ? [] : [side],
     split: null,
   });
-  if (removing) return only(undefined);
+  if (removing) {
+    const runsOn = stable !== undefined && deployment === undefined && outlastsUsers(world, service, stable.workload);
+    return only(runsOn ? stable : undefined);
+  }
   if (row === undefined || candidate === undefined) return only(stable);
   const isShared = stable?.workload === candidate.workload;
   if (row.state !== "rolling-back") {

@@ -8,8 +8,6 @@
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
-import { placements } from "../../workloads/placement/state.ts";
-import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { findBlockingStop } from "../../workloads/workload/stopped-instances.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
@@ -23,6 +21,7 @@ import { isBusy, jobsOf } from "./jobs.ts";
 import { computeSides, type Side, type Sides } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
+import { comesAfter, hasLiveInstance } from "./service-order.ts";
 
 export interface StopInTheWay {
   readonly waitsFor: string;
@@ -170,13 +169,6 @@ function planPauses(world: World, service: Service): readonly DomainEvent[] {
 const isUnavailable = ({ row }: Service): boolean =>
   row.isStopped === true || (row.order !== undefined && row.order.kind !== "restart");
 
-/** A lost node is not waited for. */
-export const hasLiveInstance = (world: World, service: Service): boolean =>
-  world
-    .by(workloads, "service", service.id)
-    .flatMap(({ id }) => world.by(placements, "workload", id))
-    .some(({ row }) => row.ended === null && placementPresence(world, row) === "present");
-
 /** Whether all instances of the side are ready, and none still has a restart before it. */
 function isUp(world: World, { workload, ready, size }: Side): boolean {
   const run = world.get(workloads, workload)?.row.run;
@@ -184,18 +176,3 @@ function isUp(world: World, { workload, ready, size }: Side): boolean {
 }
 
 export const usedIdsOf = (spec: WorkloadSpec): readonly string[] => listUsedServices(spec.template);
-
-/** Whether `user` needs `used`, and `used` does not need `user` in turn. */
-const comesAfter = (world: World, user: Service, used: Service): boolean =>
-  needs(world, user, used.id) && !needs(world, used, user.id);
-
-/** Directly, or through other services of its application. */
-function needs(world: World, user: Service, used: string): boolean {
-  const reached = new Set([user.id]);
-  for (const id of reached) {
-    const row = world.get(services, id)?.row;
-    if (row?.application !== user.row.application || row.stable === null) continue;
-    for (const next of usedIdsOf(row.stable.spec)) reached.add(next);
-  }
-  return reached.has(used);
-}

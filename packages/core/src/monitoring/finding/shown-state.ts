@@ -8,10 +8,13 @@ export const shownState = <State extends string>(item: {
   readonly findings?: ListedFindings;
 }): State | "failing" => (item.state === "running" && item.findings?.[0]?.severity === "critical" ? "failing" : item.state);
 
-export function shownServiceState(service: ServiceShown): ServiceShown["state"] | "failing" | "down" | "unreachable" {
+export function shownServiceState(
+  service: ServiceShown,
+): ServiceShown["state"] | "failing" | "down" | "unreachable" | "completed" {
   const { state, failing, ready, findings = [] } = service;
   if (failing !== undefined) return "failing";
   if (state === "degraded" && ready === 0) return "down";
+  if (shownState(service) === "running" && service.hasCompleted === true) return "completed";
   return state === "running" && findings.some(({ rule }) => rule === "routes-unserved") ? "unreachable" : shownState(service);
 }
 

@@ -5,6 +5,9 @@ import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-a
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { expect, it } from "vitest";
 import { serviceText, Site } from "./testing/site.ts";
+import { showService } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 const once = 'restart.when = "on-failure"\nports = [{ name = "api" }]\nhealth = false';
 const volume = 'volumes = [{ name = "data", path = "data", size = "1GiB" }]';
@@ -31,6 +34,8 @@ async function deployEnding(code: number, keys: string, hasRun = false): Promise
 it.each(["", volume])("a service may run once, and again with its next release: %s", async (keys) => {
   const site = await deployEnding(0, `${once}\n${keys}`);
   expect(["web.1", "init.1"].map((id) => site.deployment(id).state)).toEqual(["completed", "completed"]);
+  const stateOf = (id: string) => shownServiceState(showService(site.world, site.world.get(services, id)!, site.clock.now()));
+  expect(["web", "init"].map(stateOf)).toEqual(["running", "completed"]);
   expect(findOutage(site.world, "init", site.clock.now())).toBeUndefined();
   expect(wantedAddress(site.world, "init")?.hasCompleted).toBe(true);
   await site.deploy(blueprint(`${once}\n${keys}`, 2));

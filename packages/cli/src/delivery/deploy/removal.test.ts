@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import type { Api } from "../../base/context/api.ts";
+import { listUsersFirst, readSharedStakes } from "./removal.ts";
+
+it("users are removed first, also where services use each other", () => {
+  const services = [{ name: "db" }, { name: "api", uses: ["db", "web"] }, { name: "web", uses: ["api"] }];
+  expect(listUsersFirst(services)).toEqual(["web", "api", "db"]);
+});
+
+it("the removal of an application names its shared volumes, with their last backups", async () => {
+  const volumes = [
+    { id: "blog._app.uploads", fullName: "blog/uploads", users: [] },
+    { id: "db.0.data", fullName: "shop/db.0.data" },
+    { id: "shop._app.uploads", fullName: "shop/uploads", users: [] },
+  ];
+  const bytes = async () => [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
+  const api = { bytes, call: async () => ({ backups: [{ at: 1 }, { at: 2 }] }) } as unknown as Api;
+  expect(await readSharedStakes(api, "shop")).toMatchObject([{ fullName: "shop/uploads", effect: "unused", lastBackupAt: 2 }]);
+});

@@ -1,0 +1,43 @@
+/** What the removal of several services needs besides that of each. */
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { readCatalog } from "../../storage/volume/backup-api.ts";
+
+/** The cluster keeps a removed service running only for users whose removal it knows of already. */
+export function listUsersFirst(services: readonly Pick<ServiceShown, "name" | "uses">[]): readonly string[] {
+  const seen = new Set<string>();
+  const withUsers = (name: string): readonly string[] => {
+    if (seen.has(name)) return [];
+    seen.add(name);
+    const users = services.filter(({ uses = [] }) => uses.includes(name));
+    return [...users.flatMap((user) => withUsers(user.name)), name];
+  };
+  return services.flatMap(({ name }) => withUsers(name));
+}
+
+/** The cluster previews one removal at a time, and none of those leaves a volume unused that several services share. */
+export async function readSharedStakes(api: Api, application: string): Promise<readonly VolumeAtStake[]> {
+  const { items } = await allItems(api, volumesRoute, {});
+  const shared = items.filter(
+    ({ fullName, users, deleting }) => fullName?.startsWith(`${application}/`) && users !== undefined && !deleting,
+  );
+  return Promise.all(
+    shared.map(async ({ id, fullName = id, node, sizeBytes, usedBytes = null }): Promise<VolumeAtStake> => {
+      const lastBackupAt = (await readCatalog(api, id)).backups.at(-1)?.at ?? null;
+      return {
+        volume: id,
+        fullName,
+        effect: "unused",
+        needsConsent: false,
+        node,
+        sizeBytes,
+        usedBytes,
+        lastBackupAt,
+        owner: null,
+      };
+    }),
+  );
+}
