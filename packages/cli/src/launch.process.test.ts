@@ -71,15 +71,18 @@ describe("the command as npm installs it", () => {
   });
 
   it("loads few files for a list, because each costs a millisecond", () => {
-    const hook = `import { registerHooks } from "node:module";
-      registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) })`;
-    const args = ["--import", `data:text/javascript,${hook}`, bin, "workload", "list"];
-    const run = spawnSync(process.execPath, args, { env, encoding: "utf8" });
-    expect(run.stderr).toContain("no cluster is chosen");
-    const parts = run.stdout.split("\n").filter((url) => url.includes("/dist/parts/"));
-    expect(parts.length).toBeGreaterThan(0);
-    expect(parts.length).toBeLessThanOrEqual(7);
-    expect(parts.reduce((bytes, url) => bytes + statSync(new URL(url)).size, 0)).toBeLessThan(330_000);
+    const { files, bytes } = measureLoadedParts("workload", "list");
+    expect(files).toBeLessThanOrEqual(7);
+    expect(bytes).toBeLessThan(330_000);
+  });
+
+  // One `const { Struct } = Schema` anywhere keeps the bundler from dropping the unused parts of Schema.
+  it("loads neither the scheduler's rules nor all of Schema to run a workload", () => {
+    const file = join(home, "nap.toml");
+    writeFileSync(file, 'command = ["sleep", "1"]');
+    const { files, bytes } = measureLoadedParts("run", file);
+    expect(files).toBeLessThanOrEqual(125);
+    expect(bytes).toBeLessThan(1_250_000);
   });
 
   it("hands over also when an old node starts the bundle itself", () => {
@@ -110,6 +113,16 @@ describe("the command as npm installs it", () => {
     await expect.poll(() => isRunning(child), { timeout: 5_000 }).toBe(false);
   });
 });
+
+function measureLoadedParts(...words: readonly string[]): { readonly files: number; readonly bytes: number } {
+  const hook = `import { registerHooks } from "node:module";
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) })`;
+  const run = spawnSync(process.execPath, ["--import", `data:text/javascript,${hook}`, bin, ...words], { env, encoding: "utf8" });
+  expect(run.stderr).toContain("no cluster is chosen");
+  const parts = run.stdout.split("\n").filter((url) => url.includes("/dist/parts/"));
+  expect(parts.length).toBeGreaterThan(0);
+  return { files: parts.length, bytes: parts.reduce((bytes, url) => bytes + statSync(new URL(url)).size, 0) };
+}
 
 async function childOf(parent: number): Promise<number> {
   for (let tries = 0; tries < 500; tries++) {

@@ -9,7 +9,7 @@ import { placeAt } from "@aether/core/internal/sources/file/read";
 import type { FileChange } from "@aether/core/internal/sources/file/routes";
 import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
 import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
-import { artifactsIn } from "@aether/core/internal/sources/object/routes";
+import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
 import { OnDrift, OwnerName } from "@aether/core/internal/sources/ownership/events";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";

@@ -1,12 +1,12 @@
 /** Read-only calls for preflight and prices: what Hetzner sells, and the project's networks, firewalls, placement groups and SSH keys. */
 import * as Schema from "effect/Schema";
+import { optional } from "effect/Schema";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { jsonReader } from "../http/json.ts";
 import type { MachinePrices } from "../contract/provider.ts";
 import { allPages, pageReader, perPage, type Query } from "./pages.ts";
 
 const Id = Schema.Int;
-const { optional } = Schema;
 const Text = optional(Schema.String);
 const Deprecation = optional(Schema.NullOr(Schema.Struct({ unavailable_after: Text })));
 const Prices = optional(Schema.Array(Schema.Struct({ location: Text, price_hourly: optional(Schema.Struct({ net: Text })) })));

@@ -21,7 +21,7 @@ import { changedKeys } from "@aether/core/internal/sources/file/write";
 import { findSourceOf } from "@aether/core/internal/sources/git-source/state";
 import { idOf } from "@aether/core/internal/sources/object/object";
 import { findOwnership } from "@aether/core/internal/sources/ownership/decide";
-import { hasScratchRoot } from "@aether/core/internal/scheduling/mobility/migratable";
+import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { inTenant, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";

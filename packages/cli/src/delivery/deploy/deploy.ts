@@ -8,7 +8,7 @@ import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { listReleaseControls } from "@aether/core/internal/delivery/release/route-ports";
 import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
-import { artifactsIn } from "@aether/core/internal/sources/object/routes";
+import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once } from "../../base/context/api.ts";

@@ -1,6 +1,6 @@
 /** What a new spec means for a machine that runs, in words. The leader decides it in core/src/scheduling/plan/machine-changes.ts. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { hasScratchRoot } from "@aether/core/internal/scheduling/mobility/migratable";
+import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isLiveChange } from "@aether/core/internal/workloads/spec/live-change";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";

@@ -1,5 +1,6 @@
 /** Fences as the API shows them (docs/internals/fencing/fence-api.md). */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Fencing } from "../levels/events.ts";
 import { FenceLevel, FenceLevelType } from "../levels/levels.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
@@ -7,8 +8,6 @@ import { contacts } from "../../cluster/member/transitions.ts";
 import { Progress } from "../../workloads/placement/fence-progress.ts";
 import { Cause, Closure, Hold, Prover } from "./events.ts";
 import { fenceStates } from "./transitions.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 export const FenceShown = named(
   "Fence",

@@ -1,9 +1,8 @@
 /** Alerts as the API shows them. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Effect, Remedy, Resolution, Severity, statement } from "./events.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 /** What it is about. Null for an overflow. */
 export const Thing = NullOr(Struct({ noun: Text, id: Text }));

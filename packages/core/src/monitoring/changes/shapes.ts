@@ -1,8 +1,7 @@
 /** The answer of `aether diff --from`, as the API gives it. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 const Moment = Struct({ index: Count, at: Count });
 

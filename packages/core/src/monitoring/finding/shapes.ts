@@ -1,11 +1,10 @@
 /** Findings as the API shows them. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Cause } from "../alert/cause.ts";
 import { Effect, Severity } from "../alert/events.ts";
 import { RemedyShown, Thing } from "../alert/shapes.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 export const FindingShown = named(
   "Finding",

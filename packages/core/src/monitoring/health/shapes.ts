@@ -1,10 +1,9 @@
 /** The verdict: how the cluster is, why, and what to do. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { statement } from "../alert/events.ts";
 import { findingFields, Thing } from "../alert/shapes.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 export const Reason = named(
   "HealthReason",

@@ -1,11 +1,10 @@
 import * as Schema from "effect/Schema";
+import { Array as List, String as Text, Struct } from "effect/Schema";
 import { levelFor } from "../../kernel/features.ts";
 import { Next, Severity } from "../alert/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
 import { ReceiverSpec } from "./target.ts";
-
-const { Array: List, String: Text, Struct } = Schema;
 
 /** `count` counts subjects. `subjects` and `alerts` are the first few. */
 const part = <F extends Schema.Struct.Fields>(fields: F) =>

@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import type { Command } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -6,8 +7,6 @@ import type { Stored } from "../../kernel/world.ts";
 import { PauseReceiver, RemoveReceiver, ResumeReceiver, SetReceiver, TestReceiver } from "./commands.ts";
 import { receivers, type ReceiverRow } from "./state.ts";
 import { ReceiverSpec } from "./target.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 const ReceiverShown = named(
   "Receiver",

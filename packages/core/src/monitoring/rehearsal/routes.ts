@@ -1,10 +1,9 @@
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { text } from "../../kernel/fields.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { availabilities, verdicts } from "./verdicts.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 const Outcome = named(
   "RehearsedOutcome",

@@ -1,9 +1,8 @@
 /** The answer of `aether why`, as the API gives it. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { LastLinesShown } from "../../workloads/placement/failure.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 export const Link = named(
   "WhyLink",

@@ -24,7 +24,7 @@ import { needsIn } from "../../workloads/secret/needs.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { listAgentUses } from "../../workloads/spec/feature-uses.ts";
 import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../../workloads/spec/storage.ts";
-import type { Template } from "../../workloads/spec/spec.ts";
+import { hasScratchRoot } from "../../workloads/spec/scratch-root.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "../../workloads/placement/eligibility.ts";
@@ -205,10 +205,6 @@ export function holdsUpDrain(world: World, { row: { spec, created } }: Workload,
 /** Whether a node keeps a former copy of one of its volumes, and so cannot take it. */
 export const hasKeptCopy = (world: World, row: PlacementRow): boolean =>
   volumesOfPlacement(world, row).some(({ id }) => spareCopyHolders(world, id).length > 0);
-
-/** Whether the machine has a root disk that ends with its placement. */
-export const hasScratchRoot = ({ vm, image, volumes, resources }: Template): boolean =>
-  (image !== undefined || (vm?.cdrom !== undefined && resources.diskBytes > 0)) && volumes.every(({ path }) => path !== "/");
 
 /**
  * What becomes of an instance that must leave its node. `migrate`: ask for a migration now. `cold`: it stops here, and starts elsewhere.

@@ -43,7 +43,8 @@ import {
 } from "../../workloads/placement/instances.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { showLeftBehind } from "../mobility/left-behind.ts";
-import { hasScratchRoot, holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "../mobility/migratable.ts";
+import { hasScratchRoot } from "../../workloads/spec/scratch-root.ts";
+import { holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "../mobility/migratable.ts";
 import { findApplication } from "../../workloads/workload/owned.ts";
 import type { Obstacle } from "../plan/pending-instance.ts";
 import { planWorkload, type Plan } from "../plan/plan.ts";

@@ -1,11 +1,10 @@
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { consistency, Count, named, wholeNumber, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { AddSite, addFields, ImportSiteSummary, RemoveSite } from "./commands.ts";
 import { Heartbeat } from "./order.ts";
 import { Envelope, Summary } from "./statement.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 const listedFields = {
   name: Text,

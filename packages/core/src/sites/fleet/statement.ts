@@ -2,6 +2,7 @@
 import { createPublicKey, verify } from "node:crypto";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
+import { NullOr, Struct } from "effect/Schema";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { formatIssues } from "../../kernel/define.ts";
 import { ClusterId, ClusterName, hex, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
@@ -9,7 +10,6 @@ import { parseJson } from "../../kernel/json.ts";
 
 export const summaryLimits = { reasons: 5, operations: 8, versions: 6, textChars: 240 } as const;
 
-const { NullOr, Struct } = Schema;
 /** A word and not a list of choices, since a site may run a newer release than its hub. */
 const Word = matching(/^[a-z][A-Za-z-]{0,39}$/, "a word");
 const Line = text(summaryLimits.textChars);

@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { hex } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -10,8 +11,6 @@ import { signedProfileFields } from "./events.ts";
 import { digestOfProfile } from "./file.ts";
 import { gatedEntries, riskClasses } from "./risk-classes.ts";
 import { profileId, profileOf, riskClassOf, siteProfiles } from "./state.ts";
-
-const { NullOr, String: Text, Struct } = Schema;
 
 /** `key` is the profile's. */
 const Deviations = Schema.Array(Struct({ key: Text, text: Text }));

@@ -1,5 +1,6 @@
 /** Files as texts, for clients that have no reader of their own. The daemon has the handlers, and loads the readers at the first request. */
 import * as Schema from "effect/Schema";
+import { Array as List, NullOr, optionalKey as optional, String as Text, Struct } from "effect/Schema";
 import { matching, text } from "../../kernel/fields.ts";
 import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -7,8 +8,6 @@ import { StakesShape } from "../../storage/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { Fit } from "../apply/shapes.ts";
 import { DeclaredObject } from "../object/object.ts";
-
-const { Array: List, NullOr, optionalKey: optional, String: Text, Struct } = Schema;
 
 /** What the client has at a path that the file names. */
 const Beside = Struct({

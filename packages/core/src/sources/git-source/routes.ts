@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { String as Text, Struct } from "effect/Schema";
 import { listOf } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -10,8 +11,6 @@ import { findSource } from "./decide.ts";
 import { GitSourceShown, showSource } from "./show.ts";
 import { SourceSpec } from "./spec.ts";
 import { gitSources } from "./state.ts";
-
-const { String: Text, Struct } = Schema;
 
 const one = { path: "/v1/git-sources/{name}", params: { name: Text } } as const;
 const verb = { ...one, method: "POST", roles: ["operator"], tenants: "own" } as const;

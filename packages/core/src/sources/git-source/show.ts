@@ -1,5 +1,6 @@
 /** A git source, as the API gives it. */
 import * as Schema from "effect/Schema";
+import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
 import { LastLinesShown } from "../../workloads/placement/failure.ts";
@@ -10,7 +11,6 @@ import { resolveSpec } from "./prune-serving.ts";
 import { SourceSpec } from "./spec.ts";
 import { actorOf, type GitSource, type GitSourceRow } from "./state.ts";
 
-const { NullOr, String: Text, Struct } = Schema;
 const Since = NullOr(Struct({ text: Text, since: Count }));
 
 const states = ["stopped", "suspended", "unreachable", "refused", "waiting", "new", "progressing", "failed", "healthy"] as const;

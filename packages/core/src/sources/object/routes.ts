@@ -1,6 +1,5 @@
 /** Reading objects, for an export. */
 import * as Schema from "effect/Schema";
-import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { consistency, Count, named, nextPage } from "../../kernel/route-shapes.ts";
@@ -11,12 +10,11 @@ import type { World } from "../../kernel/world.ts";
 import { findArtifacts } from "../../workloads/artifact/find.ts";
 import { tagText } from "../../workloads/artifact/names.ts";
 import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
-import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { artifactsIn, type Artifact } from "./artifacts.ts";
 import { kindNamed, objectKinds, readVisible } from "./kinds.ts";
-import { idOf, objectText, parseId, type DeclaredObject, type Named } from "./object.ts";
+import { idOf, objectText, parseId, type Named } from "./object.ts";
 
 const Text = Schema.String;
 
@@ -97,17 +95,6 @@ export function showObject(world: World, caller: Identity, { kind, name }: Named
   const isStopped = kind === workloads.name && world.get(workloads, name)?.row.wanted === "stopped";
   const used = artifactsIn({ kind, name, spec }).map((each) => ({ ...each, reference: referenceTo(world, caller, each) }));
   return { kind, name, spec, artifacts: used, ...(isStopped && { stopped: true }) };
-}
-
-type Artifact = { readonly digest: string; readonly name: string };
-
-/** Of a workload or an application whose spec is valid. */
-export function artifactsIn({ kind, spec }: DeclaredObject): readonly Artifact[] {
-  if (kind === workloads.name) return artifactsOf((spec as WorkloadSpec).template);
-  if (kind !== "application") return [];
-  const { services, jobs = [] } = spec as DeclaredApplication;
-  const specs = [...services.map(({ content }) => content), ...jobs].flatMap((each) => artifactsOf(each.spec.template));
-  return [...specs, ...services.flatMap(({ settings }) => settings.scaling?.model ?? [])];
 }
 
 /** NAME:VERSION, if that gives this content under this file name. Else its digest, which gives another file name. */

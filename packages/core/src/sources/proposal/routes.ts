@@ -1,5 +1,6 @@
 /** The routes of proposals. Those that make a plan have handlers in the daemon. */
 import * as Schema from "effect/Schema";
+import { Array as List, NullOr, String as Text, Struct } from "effect/Schema";
 import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
@@ -10,8 +11,6 @@ import { FileChange, FilePlan, FileRequest } from "../file/routes.ts";
 import { ApproveProposal, rejectionFields, RejectProposal, submissionFields, SubmitProposal } from "./commands.ts";
 import { ProposedChange } from "./events.ts";
 import { proposals, type ProposalRow } from "./state.ts";
-
-const { Array: List, NullOr, String: Text, Struct } = Schema;
 
 const ProposalSummary = Struct({
   id: Text,
