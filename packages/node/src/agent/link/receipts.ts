@@ -15,7 +15,7 @@ export class Receipts {
   #sequence = 0;
   /** The cluster raises its generation at a recovery. Its log may then have lost receipts, so all states are sent again. */
   #generation = 0;
-  /** The things that were recorded at least once in this generation. It stops growing once {@link isComplete} has been true. */
+  /** The present things that were recorded at least once in this generation. */
   readonly #known = new Set<string>();
   /** The generation in which {@link isComplete} has become true. */
   #completeIn = 0;
@@ -29,7 +29,8 @@ export class Receipts {
     if (this.#sent !== null) return null;
     if (epoch.generation !== this.#generation) for (const kept of [this.#recorded, this.#known]) kept.clear();
     this.#generation = epoch.generation;
-    for (const thing of this.#recorded.keys()) if (!Object.hasOwn(states, thing)) this.#recorded.delete(thing);
+    for (const kept of [this.#recorded, this.#known])
+      for (const thing of kept.keys()) if (!Object.hasOwn(states, thing)) kept.delete(thing);
     const sent = new Map<string, string>();
     let room = statesBytesMax;
     for (const [thing, state] of Object.entries(states)) {
@@ -52,7 +53,7 @@ export class Receipts {
 
   recorded({ sequence, things }: Frame<"recorded">): void {
     if (sequence !== this.#sequence) return;
-    if (this.#completeIn !== this.#generation) for (const thing of things) this.#known.add(thing);
+    for (const thing of things) this.#known.add(thing);
     for (const [thing, text] of this.#sent ?? []) {
       if (things.includes(thing)) this.#recorded.set(thing, text);
       else this.#failed.add(thing);
