@@ -7,6 +7,19 @@ const minute = 60_000;
 const short = '[services.deployment]\nsteps = [{ percent = 25, observe = "1m" }]\nhold = "1m"\n';
 
 describe("a first release", () => {
+  it("says where it serves while it proves healthy, but only once the entrances have its routes", async () => {
+    const site = new Site();
+    site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+    site.isLate = true;
+    site.refusal(site.command(serviceText(1)));
+    await site.pass(3_000);
+    const proving = "4 of 4 ready, and must stay so for 10 s";
+    expect(site.deployment("web.1").reason).toBe(proving);
+    site.isLate = false;
+    await site.pass(500);
+    expect(site.deployment("web.1").reason).toBe(`${proving}; it serves at http://web.example.com/`);
+  });
+
   it("serves once its instances are ready, and completes when they have proven healthy, whatever the strategy", async () => {
     const site = new Site();
     site.refusal(site.command(serviceText(1), {}, { strategy: "canary" }));
