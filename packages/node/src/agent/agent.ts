@@ -124,8 +124,10 @@ export class Agent {
 
   /** During an upgrade, the previous release reads this to decide whether the new one works. */
   get contact(): Contact {
-    const { view } = this.#newest;
-    const needsRenewal = this.#needsLease() || entrancesInView.has(view, this.#newest.identity.name);
+    const entrance = entrancesInView.get(this.#newest.view, this.#newest.identity.name);
+    // A lasting entrance serves without a lease. Counting it would halve the time that a busy node has for its restart.
+    const hasLeasedEntrance = entrance !== undefined && (entrance.lasting !== true || entrance.virtual !== undefined);
+    const needsRenewal = this.#needsLease() || hasLeasedEntrance;
     return { heardAt: this.#uplink.heardAt, hasReported: this.#hasClaimed, needsLease: needsRenewal };
   }
 
@@ -149,6 +151,10 @@ export class Agent {
   /** What it reports from now on travels over a new connection. */
   redial(): void {
     this.#uplink.redial();
+  }
+
+  beatNow(): void {
+    this.#uplink.beatNow();
   }
 
   /** Asks the cluster to let it go, until `onEnd` is called. */

@@ -59,7 +59,7 @@ export interface Contact {
   readonly heardAt: number;
   /** The cluster has recorded a report of this process. */
   readonly hasReported: boolean;
-  /** A singleton or an entrance may end with the lease. */
+  /** A singleton or an entrance may end with the lease, or a virtual address may move. */
   readonly needsLease: boolean;
 }
 
@@ -94,6 +94,8 @@ export interface DialEvents {
 export interface AgentPorts {
   readonly version: string;
   readonly release?: Report["release"];
+  /** The release before this one still decides whether it stays. */
+  readonly isOnTrial?: boolean;
   /** The highest feature level that this agent understands. */
   readonly level: number;
   /** The kernel's boot id. */

@@ -153,7 +153,7 @@ export class AgentProcess {
     let saving = Promise.resolve();
     const ports: AgentPorts = {
       version,
-      release: releases?.running,
+      ...(releases && { release: releases.running, isOnTrial: releases.isOnTrial }),
       log,
       level: agentFeatureLevel,
       boot,

@@ -1,12 +1,11 @@
 /** Starts the release that is selected for an agent, and supervises the trial of a new one (docs/internals/cluster/upgrades.md). */
-import { setTimeout as sleep } from "node:timers/promises";
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { awaitEnd, isAlive, signalProcess } from "@aether/system/internal/process-table";
 import { bootClock } from "../agent/boot-clock.ts";
 import { askAgent } from "../agent/control.ts";
 import { AgentFault } from "../agent/host.ts";
-import { AgentTrialEvaluator } from "../agent/maintenance/upgrade/trial-evaluator.ts";
+import { AgentTrialEvaluator, keepLateAnswers } from "../agent/maintenance/upgrade/trial-evaluator.ts";
 import type { Log } from "../base/process/log.ts";
 import { releaseToRun, type AgentPrograms } from "../cluster/upgrade/agent-programs.ts";
 import { nothingSelected, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
@@ -88,7 +87,7 @@ async function supervise(
     trial.id,
     trial.contact ?? { heardAt: clock.now(), hasReported: false, needsLease: true },
   );
-  const ask = () => Promise.race([askAgent(dataDir, { t: "status" }), sleep(askMs, null)]);
+  const ask = keepLateAnswers(() => askAgent(dataDir, { t: "status" }), askMs);
   const monitor = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
   const commandLine = await programs.commandLineOf(trial.id);
   return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, evaluator: monitor }, selection, trial);

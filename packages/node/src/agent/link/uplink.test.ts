@@ -118,3 +118,34 @@ it("no lease that work needs lapses when all agents lose their sessions with the
   });
   expect(needed).toBe(0);
 });
+
+function connectedUplink(isOnTrial: boolean): Uplink {
+  const member = new Member();
+  const uplink = new Uplink(
+    { ...idlePorts(), clock, isOnTrial, random: () => 0.99, dial: (_address, _identity, events) => member.dial(events) },
+    {
+      identity: () => ({ clusterId: "home" }) as AgentIdentity,
+      addresses: () => ["n1"],
+      onFrame: () => undefined,
+      fault: () => undefined,
+      onConfirmed: () => undefined,
+    },
+  );
+  uplink.start();
+  vi.advanceTimersByTime(3_500);
+  return uplink;
+}
+
+it("an agent on trial is heard with each report to the leader", () => {
+  expect(connectedUplink(true).heardAt).toBeGreaterThanOrEqual(2_000);
+});
+
+it("a heartbeat ahead of its time does not replace one that is under way", () => {
+  const uplink = connectedUplink(false);
+  expect(uplink.heardAt).toBeLessThan(relayMs);
+  for (let call = 0; call < 2; call++) {
+    uplink.beatNow();
+    vi.advanceTimersByTime(300);
+  }
+  expect(uplink.heardAt).toBe(3_500);
+});

@@ -10,7 +10,7 @@ import {
   type Link,
   type MemberFrame,
 } from "@aether/core/internal/cluster/agent-protocol/frames";
-import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
+import { beatMs as usualBeatMs, confirmMs, relayMs, timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { AgentIdentity, AgentPorts } from "../ports.ts";
 
@@ -65,6 +65,7 @@ export class Uplink {
   readonly #tried = new Set<string>();
   #rounds = 0;
   #beat = { n: 0, sentAt: 0 };
+  #awaitsConfirmation = false;
   /** Cancels the timer. There is only one: each `#after` replaces the one before. */
   #cancel: () => void = () => undefined;
 
@@ -90,6 +91,11 @@ export class Uplink {
     this.stop();
     this.fault = "it is opening a new session";
     this.start();
+  }
+
+  /** Sends the next heartbeat ahead of its time, unless one is under way. */
+  beatNow(): void {
+    if (this.member !== null && !this.#awaitsConfirmation) this.#sendBeat();
   }
 
   /** Without a session the frame is dropped. */
@@ -197,6 +203,7 @@ export class Uplink {
   #sendBeat(): void {
     const n = this.#beat.n + 1;
     this.#beat = { n, sentAt: this.#ports.clock.now() };
+    this.#awaitsConfirmation = true;
     this.#expect(confirmMs, "no confirmation by the leader");
     // Every second heartbeat carries telemetry.
     this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#ports.telemetry() : undefined, fault: this.#owner.fault() });
@@ -204,13 +211,16 @@ export class Uplink {
 
   #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon, seenFrom }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
+    this.#awaitsConfirmation = false;
     this.#tried.clear();
     this.#rounds = 0;
     this.#giveWayMs = giveWayMs;
     this.heardAt = sentAt;
     this.seenFrom = seenFrom ?? this.seenFrom;
     // The first pause is random, so that agents which connected at the same time do not stay in step.
-    const nextAt = sentAt + (n === 1 ? this.#ports.random() : 1) * beatMs;
+    const usualPauseMs = (n === 1 ? this.#ports.random() : 1) * beatMs;
+    // The verdict of a trial waits for a heartbeat, so an agent on trial sends one for each report to the leader.
+    const nextAt = sentAt + (this.#ports.isOnTrial === true ? relayMs / 2 : usualPauseMs);
     this.#after(Math.max(0, nextAt - this.#ports.clock.now()), () => this.#sendBeat());
     if (lease) {
       this.#leasedAt = sentAt;

@@ -34,6 +34,7 @@ export const maintenanceModule: AgentModule = ({ host, options, work, stored, bo
     upgrade: releases && {
       releases,
       contact: () => agent().contact,
+      beatNow: () => agent().beatNow(),
       startStandIn: (forMs) => work.names.startStandIn(forMs),
       stopAgent,
     },

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { leaseMs, lostMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Contact } from "../../ports.ts";
-import { AgentTrialEvaluator, type AgentVerdict } from "./trial-evaluator.ts";
+import { AgentTrialEvaluator, keepLateAnswers, type AgentVerdict } from "./trial-evaluator.ts";
 
 const release = "0.7.0+bbbbbbbbbbbb";
 const began = 1_000_000;
@@ -47,4 +47,12 @@ it("one that stops answering hangs", () => {
 
 it("another release than the ordered one fails", () => {
   expect(trial(false, beating, "0.6.0")).toMatchObject({ v: "failed", why: "it calls itself 0.6.0" });
+});
+
+it("a busy agent's late answer counts at the next poll, and only once", async () => {
+  const questions: ((status: string) => void)[] = [];
+  const ask = keepLateAnswers(() => new Promise<string>((answer) => questions.push(answer)), 1);
+  expect(await ask()).toBeNull();
+  questions[0]?.("heard");
+  expect([await ask(), await ask(), questions.length]).toEqual(["heard", null, 2]);
 });

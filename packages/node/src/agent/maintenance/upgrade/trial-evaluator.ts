@@ -4,6 +4,7 @@
  * A trial must fail early enough for the old release to be heard again, before the lease ends the node's singletons, and before the
  * cluster takes the node for lost and starts its workloads elsewhere.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { beatMs, leaseMs, lostMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import type { AgentStatus } from "../../control.ts";
@@ -54,4 +55,19 @@ export class AgentTrialEvaluator {
       return { v: "failed", why: `the cluster has not heard it for ${limitMs / 1_000} s (${this.#fault})` };
     return { v: "open", why: "the cluster has not recorded its report" };
   }
+}
+
+/**
+ * Returns a function that gives the answer of `ask`, or null after `withinMs`. An answer that comes later is kept for the next call: on a busy
+ * machine every answer is late, and an agent that works would otherwise seem to hang.
+ */
+export function keepLateAnswers<A>(ask: () => Promise<A>, withinMs: number): () => Promise<A | null> {
+  let pending: Promise<{ readonly answer: A }> | undefined;
+  return async () => {
+    pending ??= ask().then((answer) => ({ answer }));
+    const answered = await Promise.race([pending, sleep(withinMs, null)]);
+    if (answered === null) return null;
+    pending = undefined;
+    return answered.answer;
+  };
 }

@@ -14,6 +14,7 @@ export interface UpgradePorts {
   readonly releases: AgentReleases;
   readonly clock: Pick<AgentClock, "now">;
   readonly contact: () => Contact;
+  readonly beatNow: () => void;
   readonly artifacts: Pick<ArtifactCache, "fetch">;
   /** Starts a process that answers the workloads' DNS queries until the trial is over and an agent runs again. */
   readonly startStandIn: (forMs: number) => Promise<void>;
@@ -56,13 +57,17 @@ export class UpgradeSteps implements StepHandler<AgentUpgradeOrder> {
   }
 
   async #beginTrial(order: AgentUpgradeOrder, key: string, { signal, orders }: StepContext): Promise<StepResult> {
-    const { releases, clock, contact, startStandIn, stopAgent } = this.#ports;
+    const { releases, clock, contact, beatNow, startStandIn, stopAgent } = this.#ports;
     const failure = await releases.failureOf(key);
     if (failure !== null) return { outcome: "failed", why: `${failure}; ${releases.running.id} runs again` };
     await releases.admit(order, trustInView(orders().view.things));
     await startStandIn(order.withinMs + restartsMs);
-    // What is left of the lease is all the time that the new release and the way back have.
-    while (!isFresh(contact(), clock.now())) await sleep(beatMs / 100, undefined, { signal });
+    // What is left of the lease is all the time that the new release and the way back have, so the agent renews it first.
+    const earlierHeardAt = contact().heardAt;
+    while (contact().heardAt === earlierHeardAt || !isFresh(contact(), clock.now())) {
+      beatNow();
+      await sleep(beatMs / 100, undefined, { signal });
+    }
     await releases.prepareTrial(order, key, contact());
     stopAgent();
     return { outcome: "working", why: "restarting" };
