@@ -90,14 +90,18 @@ export async function checkHosts(
         : [];
       return [...checks, ...peers].map((check) => ({ host: host.name, ...check }));
     });
-    const checks = (await Promise.all(checksByHost)).flat();
+    const [tunnels, ...ofHosts] = await Promise.all([
+      checkTunnels(instances, examined, running, needs?.tunnelPort),
+      ...checksByHost,
+    ]);
+    const checks = ofHosts.flat();
     if (needs === undefined) return checks;
     const engines = members.length === 0 && needs.getsPackages !== true ? checkContainerEngines(examined) : [];
     const { range } = needs;
     const { inventory } = instances.options.settings;
     const addressed = examined.map(({ host, facts }) => ({ host, addresses: facts?.addresses }));
     const clashes = range === undefined ? [] : checkAddresses({ range, hosts: addressed, members, inventory, role });
-    return [...checks, ...clashes, ...(await checkTunnels(instances, examined, running, needs)), ...engines];
+    return [...checks, ...clashes, ...tunnels, ...engines];
   } finally {
     await Promise.all(listeners.map((listener) => listener.close()));
   }
@@ -124,7 +128,7 @@ async function checkTunnels(
   { options }: HostInstances,
   examined: readonly Examined[],
   running: readonly Examined[],
-  { tunnelPort }: WorkloadNeeds,
+  tunnelPort: number | undefined,
 ): Promise<readonly HostCheck[]> {
   if (tunnelPort === undefined) return [];
   // A host whose node runs has the port in use.

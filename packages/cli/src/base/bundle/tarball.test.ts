@@ -16,7 +16,7 @@ describe("a tarball", () => {
   const deep = `aether/${"d".repeat(60)}/${"e".repeat(60)}/${"f".repeat(90)}`;
   const files = (): readonly ArchiveFile[] => {
     const big = join(folder, "big");
-    writeFileSync(big, Buffer.alloc(3_000_001, "0123456789"));
+    writeFileSync(big, Buffer.alloc(11_000_001, "0123456789"));
     return [
       { name: deep, from: Buffer.from("deep"), executable: false },
       { name: "aether/bin/node", from: big, executable: true },
@@ -32,7 +32,7 @@ describe("a tarball", () => {
     expect([archive.length, createHash("sha256").update(archive).digest("hex")]).toEqual([bytes, sha256]);
     const listed = execFileSync("tar", ["-tvzf", path, "--utc", "--full-time"], { encoding: "utf8" }).trimEnd().split("\n");
     expect(listed.map((line) => line.split(/\s+/))).toEqual([
-      ["-rwxr-xr-x", "root/root", "3000001", "2020-01-01", "00:00:00", "aether/bin/node"],
+      ["-rwxr-xr-x", "root/root", "11000001", "2020-01-01", "00:00:00", "aether/bin/node"],
       ["-rw-r--r--", "root/root", "512", "2020-01-01", "00:00:00", "aether/block"],
       ["-rw-r--r--", "root/root", "4", "2020-01-01", "00:00:00", deep],
       ["-rw-r--r--", "root/root", "0", "2020-01-01", "00:00:00", "aether/empty"],

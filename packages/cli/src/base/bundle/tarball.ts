@@ -2,12 +2,17 @@
 import { createHash } from "node:crypto";
 import { createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
-import { Readable, Transform } from "node:stream";
+import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { createGzip } from "node:zlib";
+import { promisify } from "node:util";
+import { gzip } from "node:zlib";
 import { tarStream, type ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 
 export type { ArchiveFile };
+
+const pieceBytes = 2 * 1024 * 1024;
+/** The size of Node's thread pool. */
+const piecesAtOnce = 4;
 
 /**
  * Writes `path`, whole or not at all. `level`: of gzip, 1 to 9. Resolves with the archive's size and SHA-256 (hex); rejects with the
@@ -30,11 +35,38 @@ export async function writeTarball(
   });
   const sorted = files.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   try {
-    await pipeline(Readable.from(tarStream(sorted)), createGzip({ level }), count, createWriteStream(temporary));
+    await pipeline(compress(tarStream(sorted), level), count, createWriteStream(temporary));
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
   }
   await rename(temporary, path);
   return { bytes, sha256: digest.digest("hex") };
+}
+
+/** A gzip file may be a series of members (RFC 1952, 2.2). Each piece becomes one, so that several cores share the work. */
+async function* compress(chunks: AsyncIterable<Buffer>, level: number): AsyncGenerator<Buffer> {
+  const underWay: Promise<Buffer>[] = [];
+  for await (const piece of cutIntoPieces(chunks)) {
+    underWay.push(promisify(gzip)(piece, { level, chunkSize: pieceBytes }));
+    if (underWay.length === piecesAtOnce) yield await underWay.shift()!;
+  }
+  yield* await Promise.all(underWay);
+}
+
+/** The cuts depend on the bytes alone, and not on how they were read. */
+async function* cutIntoPieces(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let held: Buffer[] = [];
+  let heldBytes = 0;
+  for await (const chunk of chunks) {
+    held.push(chunk);
+    heldBytes += chunk.length;
+    while (heldBytes >= pieceBytes) {
+      const joined = Buffer.concat(held);
+      yield joined.subarray(0, pieceBytes);
+      held = [joined.subarray(pieceBytes)];
+      heldBytes -= pieceBytes;
+    }
+  }
+  if (heldBytes > 0) yield Buffer.concat(held);
 }

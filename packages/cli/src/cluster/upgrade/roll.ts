@@ -10,6 +10,7 @@ import { runningId } from "../cluster/versions.ts";
 import type { MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { askMember, othersHold } from "../../base/members/restart-members.ts";
+import { sideBySide } from "../../base/provider/concurrency.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
@@ -53,7 +54,7 @@ export async function roll(r: Roll): Promise<void> {
   while (await waitFor(wait, () => step(r, staged, upgraded)));
 }
 
-/** Stages or restarts one member, or says what it waits for. `ready` is false when no member is left. */
+/** Stages the release or restarts one member, or says what it waits for. `ready` is false when no member is left. */
 async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promise<Probed<boolean>> {
   const view = await viewCluster(r.connection, r.home);
   const busy = view.members.find(({ name, answers, release }) =>
@@ -62,16 +63,13 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   if (busy !== undefined) return { waiting: `${busy.name} ${busy.answers ? "is on trial" : "does not answer"}` };
   if (view.leader === null) return { waiting: "there is no leader" };
   const left = membersToUpgrade(view, r.trial.id);
-  const member = left.find(({ name }) => !staged.has(name)) ?? left[0];
+  const unstaged = left.filter(({ name }) => !staged.has(name));
+  if (unstaged.length > 0) return stageAll(r, unstaged, staged);
+  const [member] = left;
   if (member === undefined) return { ready: false };
   const { name } = member;
   if (upgraded.has(name)) throw new Failure(exit.rejected, `somebody else has taken ${name} to ${member.version}`, hint);
   const route = await r.routeTo(member);
-  if (!staged.has(name)) {
-    const refusal = await waitIfTransient(name, () => route.stage(r.bundles, r.say));
-    if (refusal === null) staged.add(name);
-    return refusal ?? { ready: true };
-  }
   const spare = await othersHold(r, name);
   if ("waiting" in spare) return spare;
   const before = await askMember(r, member);
@@ -83,6 +81,25 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   upgraded.add(name);
   await r.onUpgraded(name, runningId(member) ?? "");
   return { ready: true };
+}
+
+async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<string>): Promise<Probed<boolean>> {
+  // The members' lines alternate, so a log would get each again for every part of an upload.
+  const reported = new Set<string>();
+  const report = (text: string): void => {
+    if (!reported.has(text)) r.say(text);
+    reported.add(text);
+  };
+  const stage = async (member: MemberView) => {
+    const route = await r.routeTo(member);
+    const refusal = await waitIfTransient(member.name, () => route.stage(r.bundles, report));
+    if (refusal === null) staged.add(member.name);
+    return refusal;
+  };
+  // Members of 0.1.0 may be reached over ssh, which can ask its questions only one at a time.
+  const atOnce = members.some(({ release }) => release === undefined) ? 1 : members.length;
+  const refusals = await sideBySide(members, stage, atOnce);
+  return refusals.find((refusal) => refusal !== null) ?? { ready: true };
 }
 
 /** Null when the work is done. A transient refusal becomes a reason to wait; any other is thrown, with the member's name. */

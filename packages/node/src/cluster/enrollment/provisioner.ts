@@ -5,7 +5,6 @@
  */
 import { X509Certificate, type KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isRefusal, readIdentity } from "../../base/pki/certificate-identity.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
@@ -40,7 +39,7 @@ export class EnrollmentFailed extends Error {
 }
 
 const exchangeMs = 15_000;
-/** The pause between two tries doubles from the least to the most. It is short at first, because a machine that boots may be a moment away. */
+/** The pause between two tries is a tenth of the wait so far, within these limits. So it adds little to the start of a quick machine. */
 const pauseMaxMs = 2_000;
 const pauseMinMs = 100;
 
@@ -50,18 +49,20 @@ const pauseMinMs = 100;
  * and with the signal's reason when that is aborted.
  */
 export async function enroll(e: EnrollOptions): Promise<"enrolled" | "already"> {
-  const until = performance.now() + e.withinMs;
-  for (let pause = pauseMinMs; ; pause = backoffMs(pause, 1, pauseMaxMs)) {
+  const beganAt = performance.now();
+  for (;;) {
     e.signal?.throwIfAborted();
     const met = await meet(e);
     if (met === "enrolled" || met === "already") return met;
-    if (performance.now() >= until) {
+    const waitedMs = performance.now() - beganAt;
+    if (waitedMs >= e.withinMs) {
       throw new EnrollmentFailed(
         "unreachable",
         `${e.joinFile.node} at ${e.address} was not reached in ${e.withinMs} ms: ${met.silent}`,
       );
     }
-    await sleep(pause, undefined, e.signal === undefined ? {} : { signal: e.signal });
+    const pauseMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, waitedMs / 10));
+    await sleep(pauseMs, undefined, e.signal === undefined ? {} : { signal: e.signal });
   }
 }
 
