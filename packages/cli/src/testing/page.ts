@@ -99,7 +99,8 @@ export class Bindings {
   }
 
   /** All lines; null, or the first line of the page that nothing fits. */
-  firstMissing(expected: readonly string[], printed: readonly string[]): string | null {
+  firstMissing(expected: readonly string[], output: readonly string[]): string | null {
+    const printed = withoutWaits(output);
     let at = 0;
     for (let line = 0; line < expected.length; line++) {
       const wanted = expected[line] ?? "";
@@ -145,3 +146,11 @@ function shapeOf(name: string): string {
 }
 
 const literally = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+
+/** A slow step says what it waits for, and then begins its line again. A page shows only the last line of each step. */
+function withoutWaits(lines: readonly string[]): readonly string[] {
+  return lines.filter((line, at) => {
+    const heading = /^\[ ?\d+\/\d+\] .*? … /.exec(line)?.[0];
+    return heading === undefined || lines[at + 1]?.startsWith(heading) !== true;
+  });
+}

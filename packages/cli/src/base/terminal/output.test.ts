@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { commands, groups } from "../../commands.ts";
 import { counted } from "./counted.ts";
 import { renderHelp } from "./help.ts";
-import { follow, stepProgress } from "./progress.ts";
+import { follow, noteIfSlow, stepProgress } from "./progress.ts";
 import { painter } from "./shell.ts";
 import { suggest } from "./suggest.ts";
 import { humanDuration, renderTable } from "./table.ts";
@@ -79,6 +79,23 @@ describe("progress of steps", () => {
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(60);
     expect(lines[1]).toContain("leap");
   });
+});
+
+it("a wait says what it waits for after two seconds, and a shorter one says nothing", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const out = sink(false);
+  const progress = stepProgress(["start"], out);
+  progress.begin(0);
+  progress.say("waiting for n1");
+  progress.say("waiting for n2");
+  vi.advanceTimersByTime(5_000);
+  progress.say("waiting for n3");
+  progress.done("all answer");
+  await noteIfSlow(out, "quick work", Promise.resolve());
+  void noteIfSlow(out, "slow work", new Promise(() => undefined));
+  vi.advanceTimersByTime(2_000);
+  expect(out.written.join("")).toBe("[1/1] start … waiting for n2\n[1/1] start … all answer (0.0 s)\nslow work\n");
 });
 
 describe("following one thing", () => {

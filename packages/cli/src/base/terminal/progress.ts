@@ -9,7 +9,7 @@ import { humanDuration } from "./table.ts";
 export interface StepProgress {
   /** Begins step `at` (from 0). The caller ends the step before it first, with `done` or `failed`. */
   begin(at: number): void;
-  /** What the running step is at, for terminals. */
+  /** What the running step is at. A log gets it only if it lasts. */
   say(detail: string): void;
   done(detail: string): void;
   failed(detail: string): void;
@@ -24,6 +24,9 @@ interface Drawn {
 }
 
 type Out = Pick<Shell, "err" | "errIsTerminal" | "columns" | "paintErr"> & { readonly now: () => number };
+
+/** A longer wait says what it waits for. */
+const silentMsMax = 2_000;
 
 /** Steps by name, in order. */
 export function stepProgress(names: readonly string[], out: Out): StepProgress {
@@ -46,7 +49,7 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
     say: (detail) => {
       if (running === undefined || running.detail === detail) return;
       running.detail = detail;
-      view.updated();
+      view.updated(running);
     },
     done: (detail) => end("done", detail),
     failed: (detail) => end("failed", detail),
@@ -55,17 +58,23 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
 
 interface View {
   began(step: Drawn): void;
-  updated(): void;
+  updated(step: Drawn): void;
   ended(step: Drawn): void;
 }
 
-/** `[ 5/12] create identity … 3 certificates (0.2 s)`, one line a step. */
+/** `[ 5/12] create identity … 3 certificates (0.2 s)`, one line a step. A long wait ends the line, which then begins again. */
 function lineView(steps: readonly Drawn[], out: Out): View {
   const number = (step: Drawn): string => String(steps.indexOf(step) + 1).padStart(String(steps.length).length);
+  const heading = (step: Drawn): string => `[${number(step)}/${steps.length}] ${step.name} … `;
+  let timer: NodeJS.Timeout | undefined;
   return {
-    began: (step) => out.err(`[${number(step)}/${steps.length}] ${step.name} … `),
-    updated: () => undefined,
+    began: (step) => out.err(heading(step)),
+    updated: (step) => {
+      clearTimeout(timer);
+      timer = setTimeout(() => out.err(`${step.detail}\n${heading(step)}`), silentMsMax).unref();
+    },
     ended: (step) => {
+      clearTimeout(timer);
       const verdict = step.state === "failed" ? "FAILED: " : "";
       out.err(`${verdict}${step.detail} (${humanDuration(step.tookMs)})\n`);
     },
@@ -132,4 +141,10 @@ export function follow(
       if (shell.errIsTerminal && last !== "") shell.err("\r\u001B[2K");
     },
   };
+}
+
+/** Prints `line` if the work takes long. */
+export function noteIfSlow<A>(shell: Pick<Shell, "err">, line: string, work: Promise<A>): Promise<A> {
+  const timer = setTimeout(() => shell.err(`${line}\n`), silentMsMax);
+  return work.finally(() => clearTimeout(timer));
 }

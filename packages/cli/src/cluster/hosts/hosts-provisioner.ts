@@ -33,6 +33,7 @@ export async function preflightHosts(
   const { configuration } = planToBootstrap(plan, steps.journal);
   const warn = (text: string): void => steps.warn(text);
   const report = (text: string): void => steps.say(text);
+  report("checking the hosts and the ports between them");
   return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn, report }) };
 }
 
@@ -75,7 +76,7 @@ async function start(b: Bootstrap, hosts: HostInstances, identity: Identity): Pr
   else {
     const installer = await Installer.open(hosts, journal, b.folder, b.secret);
     const byHand = nodes.map((node) => hostOfNode(hosts.options.settings, node)).find(({ login }) => login === null);
-    report(byHand === undefined ? "enrolling" : `see: aether cluster host command ${byHand.name}`);
+    report(byHand === undefined ? "waiting for the daemons, to enrol them" : `see: aether cluster host command ${byHand.name}`);
     await sideBySide(nodes, (node) => installer.enrol(node, nodes, b.waitMs));
   }
   await awaitNodes(hosts, identity.context, nodes, b.waitMs, report);

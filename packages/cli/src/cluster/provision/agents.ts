@@ -62,7 +62,8 @@ export async function untilNone(
   pending: () => Promise<readonly string[]>,
 ): Promise<void> {
   let fewest = Infinity;
-  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, say: w.say, hint }, async () => {
+  const report = (text: string): void => w.say(`${text} (until ${what})`);
+  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, say: report, hint }, async () => {
     try {
       const left = await pending();
       const advanced = left.length < fewest;

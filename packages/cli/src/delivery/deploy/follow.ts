@@ -9,6 +9,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
@@ -119,15 +120,24 @@ export function progressLines(isTerminal: boolean): (all: readonly DeploymentSum
   let last = "";
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
-    const lines = behind.map(stateLine);
+    const lines = behind.map(waitLine);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
-    const changed = all.map(stateLine).filter((line) => !told.has(line));
+    const changed = all.map(waitLine).filter((line) => !told.has(line));
     told = new Set(lines);
     last = changed.pop() ?? last;
     for (const line of changed) tell(line);
     return last;
   };
+}
+
+/** Adds what the deployment waits for, where its state does not say that. */
+function waitLine(deployment: DeploymentSummary): string {
+  const { state, since, until } = deployment;
+  const line = stateLine(deployment);
+  if (state === "shifting") return `${line}: it waits for the entrances`;
+  const isTimed = (state === "observing" || state === "holding") && until !== null && until > since;
+  return isTimed ? `${line}, for ${humanDuration(until - since)}` : line;
 }
 
 /** Whether it waits for a person, or for a timer that is longer than zero. */

@@ -51,3 +51,9 @@ it("a failed release is told before those that it took along", () => {
   ];
   expect(causesFirst(all).map(({ id }) => id)).toEqual(["web.1", "db.1"]);
 });
+
+it("progress says what a shift and a hold wait for", () => {
+  const next = progressLines(true);
+  expect(next([at("web.1", "shifting")], () => undefined)).toMatch(/: it waits for the entrances$/);
+  expect(next([{ ...at("web.1", "holding"), since: 1_000, until: 6_000 }], () => undefined)).toBe("web.1 has 100%, for 5.0 s");
+});

@@ -22,6 +22,7 @@ import { ownTenant } from "../../base/pki/person.ts";
 import { nullIfNotFound, readWorkload } from "../../base/placement/read.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { noteIfSlow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { chooseProcessors, findId, readRunningForm } from "./running-form.ts";
 import { warn } from "./warnings.ts";
@@ -73,10 +74,13 @@ export async function pinnedSpec(
       const { pinWorkloadImage } = await import("../registry/pin-image.ts");
       const { readRegistrySettings } = await import("../registry/image-settings.ts");
       const owner = file.tenant ?? tenant;
-      const reference = await remembered(["tag", text, owner], () => pinWorkloadImage(text, owner, connection.api, shell));
+      const waiting = `waiting for the registry of ${printable(text)}`;
+      const pinTag = () => noteIfSlow(shell, waiting, pinWorkloadImage(text, owner, connection.api, shell));
+      const reference = await remembered(["tag", text, owner], pinTag);
       // A name with a digest needs no answer from the registry.
       if (text.includes("@") && file.processors === undefined) return { content: { reference } };
-      const onlyOn = await expectProcessor(text, file, processors, () => readRegistrySettings(reference, shell));
+      const readSettings = () => noteIfSlow(shell, waiting, readRegistrySettings(reference, shell));
+      const onlyOn = await expectProcessor(text, file, processors, readSettings);
       return { content: { reference }, onlyOn };
     }
     return { content: await pinStored(connection, file, { key, from, text }, knownImages[key]) };
