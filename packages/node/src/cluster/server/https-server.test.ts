@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { connect } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Role } from "@aether/core/internal/kernel/event";
 import { deriveCa, type ClusterCa } from "../../base/pki/cluster-ca.ts";
@@ -93,5 +95,18 @@ describe("the HTTPS server", () => {
     });
     expect(ledger.drain().every((k) => k.what === "connect: handshake")).toBe(true);
     expect((await ask(await as("viewer"), "GET", "/v1/settings")).ok).toBe(true);
+  });
+
+  it("ends a connection that is still before its handshake when it closes", async () => {
+    const tls = await as("viewer");
+    const socket = connect(server.port, "127.0.0.1");
+    await once(socket, "connect");
+    // The server accepts in order, so after this answer it has the first connection too.
+    await ask(tls, "GET", "/v1/settings");
+    const closed = server.close();
+    await expect(once(connectTls({ ...tls, socket, host: "127.0.0.1" }), "secureConnect")).rejects.toThrow(
+      /disconnected|ECONNRESET|EPIPE/,
+    );
+    await closed;
   });
 });

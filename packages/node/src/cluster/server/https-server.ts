@@ -89,7 +89,13 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
     admits: (who, socket) => admitConnection(o, who, socket),
     onRefused: (r) => o.onRefused(`connect: ${r.why}`, "", plainAddress(r.address)),
   });
-  server.on("connection", (raw: Socket) => o.connections.arrived(raw));
+  // A connection that is still in its handshake would hold up the close, and with it a member's restart.
+  const rawSockets = new Set<Socket>();
+  server.on("connection", (raw: Socket) => {
+    rawSockets.add(raw);
+    raw.once("close", () => rawSockets.delete(raw));
+    o.connections.arrived(raw);
+  });
   server.on("clientError", (_error, socket) => socket.destroy());
   server.on("request", (req, res) => {
     res.once("close", o.connections.uses(req.socket));
@@ -121,7 +127,7 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
-        for (const socket of sockets) socket.destroy();
+        for (const socket of [...sockets, ...rawSockets]) socket.destroy();
       }),
   };
 }
