@@ -88,8 +88,9 @@ it("a wait says what it waits for after two seconds, and a shorter one says noth
   const progress = stepProgress(["start"], out);
   progress.begin(0);
   progress.say("waiting for n1");
+  vi.advanceTimersByTime(1_500);
   progress.say("waiting for n2");
-  vi.advanceTimersByTime(5_000);
+  vi.advanceTimersByTime(1_500);
   progress.say("waiting for n3");
   progress.done("all answer");
   await noteIfSlow(out, "quick work", Promise.resolve());

@@ -9,7 +9,7 @@ import { humanDuration } from "./table.ts";
 export interface StepProgress {
   /** Begins step `at` (from 0). The caller ends the step before it first, with `done` or `failed`. */
   begin(at: number): void;
-  /** What the running step is at. A log gets it only if it lasts. */
+  /** What the running step is at. A log gets it only if the step lasts. */
   say(detail: string): void;
   done(detail: string): void;
   failed(detail: string): void;
@@ -70,11 +70,14 @@ function lineView(steps: readonly Drawn[], out: Out): View {
   return {
     began: (step) => out.err(heading(step)),
     updated: (step) => {
-      clearTimeout(timer);
-      timer = setTimeout(() => out.err(`${step.detail}\n${heading(step)}`), silentMsMax).unref();
+      timer ??= setTimeout(() => {
+        timer = undefined;
+        out.err(`${step.detail}\n${heading(step)}`);
+      }, silentMsMax).unref();
     },
     ended: (step) => {
       clearTimeout(timer);
+      timer = undefined;
       const verdict = step.state === "failed" ? "FAILED: " : "";
       out.err(`${verdict}${step.detail} (${humanDuration(step.tookMs)})\n`);
     },

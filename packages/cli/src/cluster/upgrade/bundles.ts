@@ -132,7 +132,7 @@ export class Bundles {
       // A signal would otherwise end the process without the "exit" event.
       for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(exit.interrupted));
     }
-    return join(this.#scratch, String(++this.#files));
+    return join(this.#scratch, `bundle-${++this.#files}`);
   }
 }
 

@@ -49,7 +49,7 @@ export class UpgradeSteps implements StepHandler<AgentUpgradeOrder> {
     const digest = bundles.find((bundle) => bundle.platform === platform)?.digest;
     if (digest === undefined)
       return { outcome: "failed", why: `there is no bundle for ${platform}; add one: aether cluster upgrade --to FILE` };
-    report({ why: "fetching the bundle" });
+    report({ why: "fetching the bundle, to unpack and test it" });
     const archive = await artifacts.fetch(digest, signal, { isPatient: true });
     report({ why: "unpacking and testing the bundle" });
     await releases.stage(order, archive, trustInView(orders().view.things));
