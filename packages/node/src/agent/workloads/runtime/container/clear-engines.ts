@@ -9,12 +9,10 @@ import { docker, inspect } from "./docker/api.ts";
 import { removeHolderImage } from "./docker/holder.ts";
 import { dockerImages } from "./docker/images.ts";
 import { Images } from "./images.ts";
+import { isOwnNetwork } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
 import { podman } from "./podman.ts";
 import { removePublishedPortsRule } from "./published-ports.ts";
-
-/** The names of networks.ts. Compose calls the network of a project "aether" `aether_default`. */
-const isOwnNetwork = (name: string): boolean => /^aether(?:\.[a-z][a-z0-9-]*|-vlan\d+)?$/.test(name);
 
 /** Never rejects: an engine that is gone must not keep a node from leaving. It asks no engine that the agent has not used. */
 export async function clearEngines(dataDir: string): Promise<void> {

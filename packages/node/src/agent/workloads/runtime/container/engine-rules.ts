@@ -1,16 +1,18 @@
 /** Brings back the firewall rules of the node's container engine after a flush. */
 import type { Task } from "../runtime.ts";
+import type { DockerRules } from "./docker/rules.ts";
 import { chooseEngine } from "./engine-choice.ts";
 import { PodmanRules } from "./podman-rules.ts";
 
 /** Call `check` every few seconds. */
 export function engineRules(dataDir: string, tasks: () => readonly Task[]): { check(): Promise<void> } {
   const ofPodman = new PodmanRules(dataDir, tasks);
+  let ofDocker: DockerRules | undefined;
   return {
     async check() {
       if (chooseEngine(dataDir)?.name !== "docker") return ofPodman.check();
-      const { checkDockerRules } = await import("./docker/rules.ts");
-      return checkDockerRules(dataDir);
+      ofDocker ??= new (await import("./docker/rules.ts")).DockerRules(dataDir);
+      return ofDocker.check();
     },
   };
 }

@@ -6,6 +6,9 @@ import { tenantBridge } from "../vlan.ts";
 import { podman } from "./podman.ts";
 
 export const natName = (tenant: string | null): string => (tenant === null ? "aether" : `aether.${tenant}`);
+
+/** Compose calls the network of a project "aether" `aether_default`, which is not among these. */
+export const isOwnNetwork = (name: string): boolean => /^aether(?:\.[a-z][a-z0-9-]*|-vlan\d+)?$/.test(name);
 const natOptions = ["--opt=isolate=true", "--disable-dns"];
 const create = (name: string, options: readonly string[]) =>
   podman("network", "create", ...options, name).catch(tolerateIf(() => exitsWithZero(podman("network", "exists", name))));

@@ -74,6 +74,9 @@ export class DockerEngine implements Engine {
     if (task.vlan !== null && process.env["AETHER_UPLINK"])
       throw new Error(`under Docker a container cannot join VLAN ${task.vlan}; run it on a node with podman`);
     expectIpv4(task.host, task.ports);
+    // Only volumes are refused, so that an upgrade stops none of the node's other containers.
+    if (task.template.volumes.length > 0 && (await readDaemon()).DockerRootDir?.startsWith("/var/snap/") === true)
+      throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
     await readSubnets(task.tenant);
   }
 
@@ -92,10 +95,7 @@ export class DockerEngine implements Engine {
 
   async #launch(task: Task, inputs: Inputs, imageId: string, joining: Promise<void>): Promise<void> {
     const name = containerName(task);
-    const { CgroupDriver, DockerRootDir = "" } = await readDaemon();
-    // Only volumes are refused, so that an upgrade stops none of the node's other containers.
-    if (DockerRootDir.startsWith("/var/snap/") && task.template.volumes.length > 0)
-      throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
+    const { CgroupDriver } = await readDaemon();
     const image = await readImageConfig(imageId);
     const binds = [
       ...listBinds(task, inputs),

@@ -1,12 +1,17 @@
 /**
  * A firewall that flushes all rules also takes Docker's, and Docker writes them only when it starts. Its containers then reach no other host,
- * and it can make no network and publish no port. So the agent remembers Docker's rules, and loads them again.
+ * and it can make no network and publish no port. So the agent keeps a copy of Docker's rules, and after a flush loads these again:
+ * - the common chains, with DOCKER-USER, which may guard ports;
+ * - the rules of the bridges that still exist, since they also keep networks apart;
+ * - the ports of Aether's own containers that still have the same address.
+ * The ports of other containers stay closed: the flush may have removed a rule that guarded them.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { textIn } from "@aether/system/internal/read-or-empty";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { ifNotInstalled, runTool } from "../../tool.ts";
+import { isOwnNetwork } from "../networks.ts";
 import { inspect } from "./api.ts";
 
 interface Container {
@@ -14,67 +19,119 @@ interface Container {
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>> | null };
 }
 
-interface Remembered {
-  /** The boot and the daemon's pid. Another daemon may have other settings. */
+interface Copy {
+  /** Another daemon may have other settings. */
   readonly daemon: string;
   /** Lines of iptables-save(8). */
   readonly lines: readonly string[];
-  /** The container that had each address. */
+  /** The container that had each address in Aether's networks. */
   readonly owners: Readonly<Record<string, string>>;
 }
 
+export interface DockerHost {
+  /** The boot and the daemon's pid. Undefined while no daemon runs whose rules the agent can read. */
+  identifyDaemon(): string | undefined;
+  listInterfaces(): readonly string[];
+  listContainers(): Promise<readonly Container[]>;
+  readonly run: typeof runTool;
+}
+
+const thisHost: DockerHost = {
+  identifyDaemon() {
+    const pid = textIn("/var/run/docker.pid");
+    return pid === "" || process.getuid?.() !== 0 ? undefined : textIn("/proc/sys/kernel/random/boot_id") + pid;
+  },
+  listInterfaces: () => namesIn("/sys/class/net", /^(?:docker0|br-|veth)/),
+  listContainers: () => inspect("/containers/json"),
+  run: runTool,
+};
+
 const ofOwnChain = /^(?::|-A )(DOCKER\S*)/;
 const ofCommonChain = /^-A (?:PREROUTING|FORWARD|OUTPUT|POSTROUTING) .*(?:-j DOCKER|-[io] (?:docker0|br-[\da-f]{12}) )/;
-/** One in each of its two main tables. Chains are no sign, because `iptables -F` keeps them. */
-const mainJumps = [/^-A PREROUTING .*-j DOCKER$/, /^-A FORWARD .*-j DOCKER(?!-USER)/];
 const ofTable = /^\*|^COMMIT$/;
+/** One in each of its two main tables. Chains are no sign, because `iptables -F` keeps them. */
+const natJump = /^-A PREROUTING .*-j DOCKER$/m;
+const filterJump = /^-A FORWARD .*-j DOCKER(?!-USER)/m;
+/** An edit of DOCKER-USER changes no interface, so only this finds it. */
+const checksPerCopy = 12;
 
-export async function checkDockerRules(dataDir: string): Promise<void> {
-  const pid = textIn("/var/run/docker.pid");
-  if (pid === "" || process.getuid?.() !== 0) return;
-  const daemon = textIn("/proc/sys/kernel/random/boot_id") + pid;
-  const file = join(dataDir, "docker-rules.json");
-  const stored = textIn(file);
-  const lines = await readRules();
-  // A flush of only one table must not replace what is remembered.
-  const kept = mainJumps.filter((jump) => lines.some((line) => jump.test(line)));
-  if (kept.length === mainJumps.length) {
-    // Only a published port has rules with a container's address. A daemon that does not answer is reported by the probe of the engine.
-    const owners = lines.some((line) => line.includes("-j DNAT")) ? await readOwners().catch(() => undefined) : {};
-    if (owners === undefined) return;
-    const text = JSON.stringify({ daemon, lines, owners } satisfies Remembered);
-    if (text !== stored) await writeFile(file, text, { mode: 0o600 });
-    return;
+export class DockerRules {
+  readonly #file: string;
+  readonly #host: DockerHost;
+  /** The daemon and the interfaces at the last copy. Each network and each container with rules has an interface. */
+  #copiedSetting = "";
+  #checksUntilCopy = 0;
+
+  constructor(dataDir: string, host = thisHost) {
+    this.#file = join(dataDir, "docker-rules.json");
+    this.#host = host;
   }
-  const remembered = parseJson(stored) as Remembered | undefined;
-  if (remembered?.daemon === daemon && kept.length === 0) await restore(remembered, lines);
+
+  /** Call it every few seconds. It usually lists one short chain, because a host may have many thousands of rules. */
+  async check(): Promise<void> {
+    const daemon = this.#host.identifyDaemon();
+    if (daemon === undefined) return;
+    if (natJump.test(await this.#listChain("nat", "PREROUTING"))) return this.#copyIfDue(daemon);
+    const copy = parseJson(textIn(this.#file)) as Copy | undefined;
+    if (copy?.daemon === daemon && !filterJump.test(await this.#listChain("filter", "FORWARD"))) await this.#restore(copy);
+  }
+
+  async #copyIfDue(daemon: string): Promise<void> {
+    const setting = [daemon, ...this.#host.listInterfaces()].join(" ");
+    const hasChanged = setting !== this.#copiedSetting;
+    this.#checksUntilCopy -= 1;
+    if (!hasChanged && this.#checksUntilCopy > 0) return;
+    // Docker makes an interface before its rules, so the next check copies again.
+    this.#checksUntilCopy = hasChanged ? 1 : checksPerCopy;
+    this.#copiedSetting = setting;
+    // Owners come first, so that no rule of an ended container passes for one of its successor. The engine's probe reports a silent daemon.
+    const owners = await this.#readOwners().catch(() => undefined);
+    const lines = await this.#readRules();
+    // A flush of only one table must not replace the copy.
+    const isWhole = [natJump, filterJump].every((jump) => lines.some((line) => jump.test(line)));
+    if (owners === undefined || !isWhole) return;
+    const text = JSON.stringify({ daemon, lines, owners } satisfies Copy);
+    if (text !== textIn(this.#file)) await writeFile(this.#file, text, { mode: 0o600 });
+  }
+
+  async #restore({ lines, owners }: Copy): Promise<void> {
+    const ownersNow = await this.#readOwners();
+    const addresses = Object.keys(owners).filter((address) => owners[address] === ownersNow[address]);
+    const interfaces = this.#host.listInterfaces();
+    const present = await this.#readRules();
+    // The firewall may have filled a chain such as DOCKER-USER again, and to declare a chain empties it.
+    const presentChains = new Set(present.flatMap((line) => /^-A (DOCKER\S*)/.exec(line)?.[1] ?? []));
+    const isPresent = (line: string): boolean =>
+      presentChains.has(ofOwnChain.exec(line)?.[1] ?? "") || (ofCommonChain.test(line) && present.includes(line));
+    const input = `${lines.filter((line) => isStillWanted(line, addresses, interfaces) && !isPresent(line)).join("\n")}\n`;
+    // Tables are loaded one by one. If DOCKER-USER leads to a chain that is gone, the ports that it guards must stay closed.
+    await this.#host.run("iptables-restore", ["--noflush", "--wait", "5", "--test"], { input });
+    await this.#host.run("iptables-restore", ["--noflush", "--wait", "5"], { input });
+  }
+
+  async #listChain(table: string, chain: string): Promise<string> {
+    return (await this.#host.run("iptables", ["-w", "5", "-t", table, "-S", chain]).catch(ifNotInstalled)) ?? "";
+  }
+
+  async #readRules(): Promise<readonly string[]> {
+    const saved = await this.#host.run("iptables-save", [], { maxBuffer: 2 ** 26 });
+    return saved.split("\n").filter((line) => [ofOwnChain, ofCommonChain, ofTable].some((kind) => kind.test(line)));
+  }
+
+  async #readOwners(): Promise<Copy["owners"]> {
+    const owners: Record<string, string> = {};
+    for (const { Id, NetworkSettings } of await this.#host.listContainers())
+      for (const [network, { IPAddress }] of Object.entries(NetworkSettings.Networks ?? {}))
+        if (isOwnNetwork(network)) owners[IPAddress] = Id;
+    return owners;
+  }
 }
 
-async function readRules(): Promise<readonly string[]> {
-  const saved = await runTool("iptables-save", [], { maxBuffer: 2 ** 26 }).catch(ifNotInstalled);
-  return (saved ?? "").split("\n").filter((line) => [ofOwnChain, ofCommonChain, ofTable].some((kind) => kind.test(line)));
-}
-
-async function restore({ lines, owners }: Remembered, present: readonly string[]): Promise<void> {
-  // A port of a container that has ended must not lead to the next one with its address.
-  const ownersNow = await readOwners();
-  const hasChanged = (address: string): boolean => address in owners && owners[address] !== ownersNow[address];
-  const isStale = (line: string): boolean => line.startsWith("-A DOCKER ") && (line.match(/[\d.]{7,}/g) ?? []).some(hasChanged);
-  // The firewall may have filled a chain such as DOCKER-USER again, and to declare a chain empties it.
-  const presentChains = new Set(present.flatMap((line) => /^-A (DOCKER\S*)/.exec(line)?.[1] ?? []));
-  const isPresent = (line: string): boolean =>
-    presentChains.has(ofOwnChain.exec(line)?.[1] ?? "") || (ofCommonChain.test(line) && present.includes(line));
-  const input = `${lines.filter((line) => !isStale(line) && !isPresent(line)).join("\n")}\n`;
-  // Tables are loaded one by one. If DOCKER-USER leads to a chain that is gone, the ports that it guards must stay closed.
-  await runTool("iptables-restore", ["--noflush", "--wait", "5", "--test"], { input });
-  await runTool("iptables-restore", ["--noflush", "--wait", "5"], { input });
-}
-
-async function readOwners(): Promise<Remembered["owners"]> {
-  const containers = await inspect<readonly Container[]>("/containers/json");
-  return Object.fromEntries(
-    containers.flatMap(({ Id, NetworkSettings }) =>
-      Object.values(NetworkSettings.Networks ?? {}).flatMap(({ IPAddress }) => (IPAddress === "" ? [] : [[IPAddress, Id]])),
-    ),
-  );
+/** `addresses`: of the containers whose rules come back. */
+function isStillWanted(line: string, addresses: readonly string[], interfaces: readonly string[]): boolean {
+  if (line.startsWith("-A DOCKER-USER ")) return true;
+  const bridge = /-[io] (br-[\da-f]{12}) /.exec(line)?.[1];
+  if (bridge !== undefined && !interfaces.includes(bridge)) return false;
+  const container = (/--to-destination ([\d.]+)/.exec(line) ?? /-d ([\d.]+)\/32 /.exec(line))?.[1];
+  return container === undefined || addresses.includes(container);
 }

@@ -1,0 +1,31 @@
+import { once } from "node:events";
+import { rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import type { Task } from "../../runtime.ts";
+import { dataDirOf, taskOf } from "../../testing/task.ts";
+import { DockerEngine } from "./engine.ts";
+
+it("Docker as a snap is refused for a container with a volume, and for no other", async () => {
+  const plain = taskOf({ kind: "container" });
+  const volumes = [{ name: "data", path: "/data" }] as unknown as Task["template"]["volumes"];
+  const withVolume = { ...plain, template: { ...plain.template, volumes } };
+  // One answer serves for the daemon's version, its settings and a network.
+  const answer = { ApiVersion: "1.41", CgroupVersion: "2", CgroupDriver: "systemd", DockerRootDir: "/var/lib/docker", IPAM: {} };
+  const socket = join(dataDirOf(plain), "docker.sock");
+  const daemon = createServer((_request, response) => response.end(JSON.stringify(answer))).listen(socket);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    daemon.close();
+    rmSync(dataDirOf(plain), { recursive: true });
+  });
+  await once(daemon, "listening");
+  vi.stubEnv("DOCKER_HOST", `unix://${socket}`);
+  const engine = new DockerEngine(dataDirOf(plain), undefined as never);
+
+  await engine.prepare(withVolume);
+  answer.DockerRootDir = "/var/snap/docker/common/var-lib-docker";
+  await engine.prepare(plain);
+  await expect(engine.prepare(withVolume)).rejects.toThrow("Docker as a snap cannot reach the node's volumes");
+});

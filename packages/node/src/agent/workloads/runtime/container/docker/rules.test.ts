@@ -1,0 +1,76 @@
+/** A model stands for iptables. The suite `compose-behaviour` flushes the rules of a real Docker. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { DockerRules } from "./rules.ts";
+
+const common = [
+  "-A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER",
+  "-A FORWARD -o docker0 -j DOCKER",
+  "-A DOCKER-USER -d 172.17.0.2/32 -j DROP",
+];
+const ofBridge = "-A POSTROUTING -s 172.19.0.0/16 ! -o br-0123456789ab -j MASQUERADE";
+const portOf = (address: string) => [
+  `-A DOCKER -d 192.0.2.1/32 -p tcp -m tcp --dport 80 -j DNAT --to-destination ${address}:80`,
+  `-A DOCKER -d ${address}/32 -p tcp -m tcp --dport 80 -j ACCEPT`,
+];
+const containerAt = (Id: string, network: string, IPAddress: string) => ({
+  Id,
+  NetworkSettings: { Networks: { [network]: { IPAddress } } },
+});
+
+function openHost() {
+  const dataDir = mkdtempSync(join(tmpdir(), "aether-rules-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const host = {
+    daemon: "first",
+    interfaces: ["docker0", "br-0123456789ab"],
+    containers: [
+      containerAt("ended", "aether", "172.18.0.3"),
+      containerAt("own", "aether", "172.18.0.2"),
+      containerAt("foreign", "bridge", "172.17.0.2"),
+    ],
+    lines: [...common, ofBridge, ...["172.18.0.2", "172.18.0.3", "172.17.0.2"].flatMap(portOf)],
+    saves: 0,
+  };
+  const rules = new DockerRules(dataDir, {
+    identifyDaemon: () => host.daemon,
+    listInterfaces: () => host.interfaces,
+    listContainers: async () => host.containers,
+    async run(program, words, options) {
+      if (program === "iptables-save") host.saves += 1;
+      if (program === "iptables-restore" && !words.includes("--test")) host.lines = String(options?.input).trim().split("\n");
+      return host.lines.join("\n");
+    },
+  });
+  return { host, rules };
+}
+
+it("after a flush no rule comes back for a foreign container, an ended one or a removed network", async () => {
+  const { host, rules } = openHost();
+  await rules.check();
+  host.lines = [];
+  host.interfaces = ["docker0"];
+  host.containers[0] = containerAt("successor", "aether", "172.18.0.3");
+  await rules.check();
+  expect(host.lines).toEqual([...common, ...portOf("172.18.0.2")]);
+});
+
+it("another daemon does not get the rules of the last one", async () => {
+  const { host, rules } = openHost();
+  await rules.check();
+  host.lines = [];
+  host.daemon = "second";
+  await rules.check();
+  expect(host.lines).toEqual([]);
+});
+
+it("all rules are read twice after a change of the interfaces, and otherwise at each twelfth check", async () => {
+  const { host, rules } = openHost();
+  for (let checks = 0; checks < 14; checks++) await rules.check();
+  expect(host.saves).toBe(3);
+  host.interfaces.push("veth1");
+  for (let checks = 0; checks < 5; checks++) await rules.check();
+  expect(host.saves).toBe(5);
+});
