@@ -50,6 +50,7 @@ export const rentedSuites: readonly Suite[] = [
       "packages/node/src/delivery/compose",
       "packages/cli/src/journey/testing/probe",
       "packages/node/src/agent/workloads/runtime/container",
+      "packages/node/src/agent/delivery/dns/proxy",
       "fixtures/applications/probe",
     ],
   },

@@ -1,6 +1,7 @@
 /** Small Compose projects under `docker compose up`, and under Aether with each engine. See docs/evidence/compose.md. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { dnsProxyFlag } from "@aether/node/internal/agent/delivery/dns/proxy/table";
 import { hasRegistry } from "@aether/node/internal/testing/image-registry";
 import { hasOracle } from "../delivery/compose/testing/oracle.ts";
 import { isExplained } from "./testing/probe/known-differences.ts";
@@ -18,6 +19,12 @@ const inTurn = { concurrent: false, timeout: 900_000 };
 /** The later tests use the project `proxy`. */
 const projects = readProjects().filter(({ name }) => name === "proxy" || (chosen?.includes(name) ?? true));
 const proxy = projects.filter(({ name }) => name === "proxy");
+
+const agentPid = "$(systemctl show --property MainPID --value aetherd-agent | grep -vx 0)";
+const outages = {
+  hangs: { begin: `kill -s STOP ${agentPid}`, end: `kill -s CONT ${agentPid}` },
+  "is stopped": { begin: "systemctl stop aetherd-agent", end: "systemctl start aetherd-agent" },
+};
 
 let underCompose: Reports = {};
 
@@ -37,7 +44,6 @@ async function listUnexplained(machine: ProbeMachine, runner: Runner): Promise<r
 function testEngine(engine: Engine, outcome: string, expectRules: (machine: ProbeMachine) => Promise<void>): void {
   let machine: ProbeMachine;
   let runner: Runner;
-  const askProxy = async () => (await machine.ask(runner, proxy))["proxy_proxy"];
 
   beforeAll(async () => {
     machine = await ProbeMachine.open(engine);
@@ -52,25 +58,30 @@ function testEngine(engine: Engine, outcome: string, expectRules: (machine: Prob
     expect(faults.length, "the faults that are printed above").toBe(0);
   });
 
-  it("services and outside names resolve while the agent is down", inTurn, async () => {
-    await machine.run("systemctl stop aetherd-agent");
-    const withoutAgent = await askProxy();
-    await machine.run("systemctl start aetherd-agent");
-    // Only the agent's DNS server knows the service. A program's C library finds it in /etc/hosts.
-    expect(withoutAgent).toMatchObject({
-      "reach app:8000": "proxy_app",
-      "reach outside.test:8000": "outside",
-      "resolve app": "0",
+  for (const [state, { begin, end }] of Object.entries(outages))
+    it(`services and outside names resolve while the agent ${state}`, inTurn, async () => {
+      const askProxy = async () => (await machine.ask(runner, proxy))["proxy_proxy"] ?? {};
+      const { answered, ...before } = await askProxy();
+      await machine.run(begin);
+      const during = await askProxy();
+      await machine.run(end);
+      expect(during["answered"]).not.toBe(answered);
+      expect(during).toMatchObject({ ...before, "resolve app": "1", "resolve outside.test": "1" });
     });
-    await eventually(async () => expect(await askProxy()).toMatchObject({ "resolve app": "1" }));
-  });
 
   it(`the engine's firewall rules ${outcome}`, inTurn, () => expectRules(machine));
 }
 
 async function expectRulesAfterFlush(machine: ProbeMachine): Promise<void> {
   const listRules = () => machine.run("iptables-save | grep -iE 'docker|br-' | sort");
-  const before = await listRules();
+  // The agent has just started, and its trial's container has a rule for a moment.
+  const before = (await listRules()).replaceAll(/^.*\/32 .*\n/gm, "");
+  // The port of this container, which is not Aether's, must not come back.
+  await machine.run("docker run --detach --publish 8098:8000 probe");
+  await eventually(
+    async () =>
+      void (await machine.run("grep -q 'dport 8098' $(find /var/lib/aether* -maxdepth 3 -name docker-rules.json) /dev/null")),
+  );
   for (const flush of ["nft flush ruleset", "iptables -F; iptables -t nat -F"]) {
     await machine.run(flush);
     await eventually(async () => expect(await listRules()).toBe(before), 60_000);
@@ -80,8 +91,10 @@ async function expectRulesAfterFlush(machine: ProbeMachine): Promise<void> {
 
 async function expectNoRulesAfterDestroy(machine: ProbeMachine): Promise<void> {
   expect(await machine.run("nft list chains")).toMatch(/netavark/i);
+  expect(await machine.run("ps -e -o args")).toContain(dnsProxyFlag);
   await machine.rented.aether("cluster destroy --yes");
   expect(await machine.run("podman ps --all; nft list chains | grep -i netavark || true")).not.toMatch(/netavark|aether/i);
+  expect(await machine.run("ps -e -o args")).not.toContain(dnsProxyFlag);
 }
 
 describe.skipIf(obstacle !== null)(`Compose projects${obstacle === null ? "" : ` (skipped: ${obstacle})`}`, () => {

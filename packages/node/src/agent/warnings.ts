@@ -24,6 +24,7 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["secret-hidden", { lastsMs: 3_600_000 }],
   ["secrets-not-sealed", { lastsMs: 3_600_000 }],
   ["service-name-not-given", { lastsMs: 3_600_000 }],
+  ["dns-proxy-failed", { endedBy: "dns-proxy-recovered" }],
   ["resolver-port-taken", {}],
   ["resolver-not-mounted", {}],
 ]);

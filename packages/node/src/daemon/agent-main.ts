@@ -20,6 +20,7 @@ import {
   requireObserver,
   type JoinSettings,
 } from "../agent/link/join-settings.ts";
+import { dnsProxyFlag } from "../agent/delivery/dns/proxy/table.ts";
 import { parseUpstreams } from "../agent/delivery/dns/resolv-conf.ts";
 import { serveStandIn, standInFlag } from "../agent/delivery/dns/stand-in.ts";
 import { AgentProcess } from "../agent/process.ts";
@@ -94,9 +95,10 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
   keepMallocVariablesFromChildren(env);
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
-    // The agent starts its helpers as this same program: the ingress proxy, the relay of lasting addresses, and the stand-in resolver.
+    // The agent starts its helpers as this same program: the ingress proxy, the relay, the DNS proxy, and the stand-in resolver.
     else if (args[0] === proxyFlag) await (await import("../agent/delivery/ingress/builtin/server.ts")).serveBuiltinProxy();
     else if (args[0] === relayFlag) await (await import("../agent/delivery/addresses/relay/relay.ts")).serveRelay();
+    else if (args[0] === dnsProxyFlag) await (await import("../agent/delivery/dns/proxy/server.ts")).serveDnsProxy();
     else if (args[0] === standInFlag) await serveStandIn(readOnlyAgentFolder);
     else {
       const { path, member } = parseOptions(args, env);

@@ -19,7 +19,6 @@ import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
 import { withoutLostCgroup } from "./host/lost-cgroup.ts";
-import { fitFallback } from "./host/resolver-fallback.ts";
 import { renderHostRules } from "./host/rules.ts";
 import { HostWatch } from "./host/watch.ts";
 import { planNetwork, type Attachment } from "./plan.ts";
@@ -270,7 +269,7 @@ export class NodeNetwork {
     const isInDoubt = this.#isHostInDoubt;
     this.#isHostInDoubt = false;
     if (isInDoubt) await this.#forwarding.survey();
-    const rules = renderHostRules(this.#hostTable.name, plan, await fitFallback(host, environment), this.#forwarding.guard);
+    const rules = renderHostRules(this.#hostTable.name, plan, environment, this.#forwarding.guard);
     // New rules replace the table with its counts, such as those of a job that has just ended.
     if (rules !== this.#hostRules && this.#applied !== undefined && findCounting(this.#applied).host)
       await this.#countOnHost(this.#applied);

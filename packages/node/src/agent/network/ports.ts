@@ -1,5 +1,4 @@
 /** What the parts of a node's private network ask of each other. See docs/internals/network/README.md. */
-import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { Group } from "@aether/core/internal/network/policy/groups";
 import type { NetworkLink, PeerStatus, RouterReport } from "@aether/core/internal/network/protocol/report";
@@ -111,8 +110,8 @@ export interface HostEnvironment {
   readonly resolvers: readonly string[];
   /** Where the resolver listens at the node's `agent` address. Default: 53. */
   readonly resolverPort?: number;
-  /** The server that gets the queries for that port while nothing listens there. */
-  readonly fallbackResolver?: HostPort | null;
+  /** The addresses whose queries go to the DNS proxy instead, which has the same port at the node's `entrance` address. */
+  readonly dnsProxyClients?: readonly string[];
   /** What a built-in proxy and a relay of 0.6.0 connect to. They choose no source address, so the host gives them theirs. */
   readonly adoptedEntrance?: readonly TargetPort[];
   readonly adoptedRelay?: readonly TargetPort[];

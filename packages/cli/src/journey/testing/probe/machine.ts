@@ -25,7 +25,8 @@ export const machineAddress = "192.0.2.11";
 const release = process.env["AETHER_TEST_DEBIAN"];
 export const findRoot = (): Promise<string> => (release === undefined ? containerRoot() : laterContainerRoot(release));
 
-const projectsAtOnce = 6;
+/** A deployment spends most of its time waiting for its verdict. */
+const projectsAtOnce = 12;
 /** A wait ends without success when nothing has changed for so long. */
 const stillMsMax = 45_000;
 

@@ -16,6 +16,7 @@ export async function formCluster(machine: ProbeMachine, engine: Engine): Promis
   writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace(/^standard_packages.*/m, ""));
   await rented.aether(`cluster bootstrap --config ${operator.file}`);
   await rented.aether("node label n1 allow-member-access=yes");
+  await rented.aether("tenant set blue --cpu 1");
   // The operator's computer has no engine, so the machine's builds.
   const builder = join(rented.lab.bin, "builder");
   writeFileSync(builder, `#!/bin/sh\nexec machine alpha run "${engine} $*"\n`, { mode: 0o755 });

@@ -1,5 +1,6 @@
 /** The relay as the agent sees it: a process in a session of its own, which outlives the agent and is started again when it dies. */
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { DnsProxyTable } from "../dns/proxy/table.ts";
 import { exchange } from "../ingress/control-socket.ts";
 import { spawnGuarded } from "../ingress/guard.ts";
 import { waitUntil, type ProxyFolder } from "../ingress/proxy-folder.ts";
@@ -18,12 +19,13 @@ export async function readRelay(folder: ProxyFolder): Promise<readonly SideReadi
 
 /**
  * Gives the relay a table, and starts it if need be. Resolves with a fault for each port that it cannot bind.
- * A silent relay is ended, unless it is still starting.
+ * A silent relay is ended, unless it is still starting. The DNS proxy is run in the same way.
  */
 export async function applyToRelay(
   folder: ProxyFolder,
   command: readonly string[],
-  table: RelayTable,
+  table: RelayTable | DnsProxyTable,
+  name = "the relay",
 ): Promise<readonly string[]> {
   folder.write(tableFile, JSON.stringify(table));
   if (!folder.runs("proxy")) {
@@ -43,8 +45,8 @@ export async function applyToRelay(
   const lastWords = folder.lastWordsOf("proxy");
   const began = startedAt.get(folder);
   if (lastWords === "" && began !== undefined && performance.now() < began + slowStartMs)
-    throw new Error("the relay is still starting");
+    throw new Error(`${name} is still starting`);
   const why = lastWords || "it says nothing";
   await folder.end("proxy", 0);
-  throw new Error(`the relay does not answer: ${why}`);
+  throw new Error(`${name} does not answer: ${why}`);
 }

@@ -5,9 +5,10 @@ import { newBinding } from "../addresses/bindings.ts";
 import type { Directory } from "./directory.ts";
 import type { Forwarder } from "./forwarder.ts";
 import type { Answer } from "./listener.ts";
-import { answerWith, emptyAnswer, readQuery, respond, type Query } from "./respond.ts";
+import { proxyTokenOf, splitClient } from "./proxy/client-trailer.ts";
+import { addressAnswer, emptyAnswer, rcodeOf, readQuery, respond, type Query } from "./respond.ts";
 import { listHostNames } from "./task-hosts.ts";
-import { addressData, flags, questionName, rcodes, recordBytes, types } from "./wire.ts";
+import { rcodes } from "./wire.ts";
 import type { Zone } from "./zone.ts";
 
 export interface GatewayOptions {
@@ -21,9 +22,7 @@ export interface GatewayOptions {
   readonly onRefusing: (host: string, service: string) => void;
 }
 
-const ttlSeconds = 1;
 const serviceSuffix = `.service.${clusterDomain}`;
-const rcodeOf = (answer: Buffer): number => answer.readUInt16BE(2) & flags.rcode;
 
 /**
  * The order of answers:
@@ -33,9 +32,8 @@ const rcodeOf = (answer: Buffer): number => answer.readUInt16BE(2) & flags.rcode
  * 4. a service that its tenant can see: a lasting address that refuses. The attempt is then counted, and shows which `uses` is missing.
  */
 export function answerAtGateway(options: GatewayOptions): Answer {
-  const { directory, forwarder } = options;
-  const lastingHost = (task: Task, service: string): string =>
-    task.serviceAddresses?.[service]?.host ?? newBinding(options.key, "nat", task, service).host;
+  const { key, directory, forwarder } = options;
+  const proxyToken = proxyTokenOf(key);
   const reachedBy = (task: Task) => listHostNames(task, directory.peersOf(task), directory.names);
 
   const refusingAnswer = (task: Task, query: Query, name: string): Buffer | undefined => {
@@ -45,7 +43,7 @@ export function answerAtGateway(options: GatewayOptions): Answer {
     // A service that it does reach has no ready instance.
     const isOwn = task.workload === service || task.scope === service;
     if (isOwn || [...reachedBy(task).values()].includes(service)) return undefined;
-    const host = lastingHost(task, service);
+    const host = lastingHost(key, task, service);
     options.onRefusing(host, service);
     return addressAnswer(query, host);
   };
@@ -53,14 +51,16 @@ export function answerAtGateway(options: GatewayOptions): Answer {
   const answerOutsideZone = async (task: Task, query: Query): Promise<Buffer> => {
     const { name } = query.question;
     const service = name === "localhost" ? undefined : reachedBy(task).get(name);
-    if (service !== undefined) return addressAnswer(query, lastingHost(task, service));
+    if (service !== undefined) return addressAnswer(query, lastingHost(key, task, service));
     const answer =
       task.template.internet === false ? emptyAnswer(query, rcodes.NXDOMAIN) : await forwarder.forward(query, task.tenant);
     return rcodeOf(answer) === 0 || name.includes(".") ? answer : (refusingAnswer(task, query, name) ?? answer);
   };
 
-  return (bytes, transport, source) => {
-    const task = options.taskAt(source);
+  return (message, transport, source) => {
+    const proxied = splitClient(message, proxyToken);
+    const bytes = proxied?.query ?? message;
+    const task = options.taskAt(proxied?.client ?? source);
     if (task === undefined) return null;
     const result = respond(bytes, transport, options.zone, task.tenant, task.scope);
     if (result === null) return null;
@@ -71,8 +71,11 @@ export function answerAtGateway(options: GatewayOptions): Answer {
   };
 }
 
-function addressAnswer(query: Query, host: string): Buffer {
-  const { type, data } = addressData(host);
-  const isAsked = query.question.type === type || query.question.type === types.ANY;
-  return answerWith(query, isAsked ? [recordBytes(questionName, type, ttlSeconds, data)] : []);
+/** Step 2 for all names of the task. The DNS proxy answers from this while the agent is down. */
+export function listLastingHosts(key: string, directory: Directory, task: Task): Readonly<Record<string, string>> {
+  const services = [...listHostNames(task, directory.peersOf(task), directory.names)].filter(([name]) => name !== "localhost");
+  return Object.fromEntries(services.map(([name, service]) => [name, lastingHost(key, task, service)]));
 }
+
+const lastingHost = (key: string, task: Task, service: string): string =>
+  task.serviceAddresses?.[service]?.host ?? newBinding(key, "nat", task, service).host;

@@ -185,7 +185,7 @@ export class NodeNames {
     await this.#followPeers();
   }
 
-  /** Gives running containers the names of services that have joined their group. */
+  /** Gives running containers and the DNS proxy the names of services that have joined their group. */
   async #followPeers(): Promise<void> {
     const { supervisor, launcher, setHosts, log } = this.#options;
     for (const task of this.#hasAddresses ? supervisor().tasks : []) {
@@ -202,6 +202,7 @@ export class NodeNames {
         log.warn("service-name-not-given", { why: reasonOf(error), next: `if this lasts, restart ${task.workload}` });
       }
     }
+    await (await this.#privateNames)?.updateProxy();
   }
 
   #withPeers(task: Task): Task {
@@ -227,6 +228,7 @@ export class NodeNames {
     await this.#resolver.prune(this.#options.supervisor().tasks, 0);
     await this.#resolver.close(hasStandIn(this.#options.folder.path));
     await this.#file.close();
+    await (await this.#privateNames)?.close();
     await (await this.#addresses)?.close();
   }
 

@@ -128,9 +128,9 @@ export class NodeResolver {
     return { ...reached, files: this.#writeFiles(isClosed ? "gateway-only.conf" : "gateway.conf", nameservers) };
   }
 
-  /** The node's server that answers at the gateway while no agent listens. */
-  get fallback(): HostPort | null {
-    return this.#serversBeyondLoopback().find(({ host }) => isIPv4(host)) ?? null;
+  /** The servers to which other names are forwarded. */
+  get upstreams(): readonly HostPort[] {
+    return this.#upstreams;
   }
 
   /** The addresses at which tasks ask: the node's servers, and this resolver's. */

@@ -7,6 +7,7 @@ import type { NetworkEnvironment } from "../ingress/network-ports.ts";
 import { Directory } from "./directory.ts";
 import type { Answer } from "./listener.ts";
 import { PrivateNames } from "./private-names.ts";
+import { appendClient, proxyTokenOf } from "./proxy/client-trailer.ts";
 import { emptyAnswer, type Query } from "./respond.ts";
 import { classes, flags, nameBytes, parseMessage, rcodes, types, words } from "./wire.ts";
 
@@ -73,7 +74,7 @@ async function start(mode: "counting" | "enforcing", endpoints: object, sharedWi
     node: "n1",
     key: "key",
     folder: { path: "/nowhere" },
-    log: { warn: () => undefined },
+    log: { info: () => undefined, warn: () => undefined },
     directory,
     view: () => view,
     tasks: () => Object.values(tasks),
@@ -85,12 +86,9 @@ async function start(mode: "counting" | "enforcing", endpoints: object, sharedWi
     },
   });
   await names.follow();
-  async function ask(source: string, name: string): Promise<string> {
-    const reply = await answer(
-      Buffer.concat([words(7, 0, 1, 0, 0, 0), nameBytes(name), words(types.A, classes.IN)]),
-      "udp",
-      source,
-    );
+  async function ask(source: string, name: string, wrap = (query: Buffer) => query): Promise<string> {
+    const query = Buffer.concat([words(7, 0, 1, 0, 0, 0), nameBytes(name), words(types.A, classes.IN)]);
+    const reply = await answer(wrap(query), "udp", source);
     if (reply === null) return "silent";
     if ((reply.readUInt16BE(2) & flags.rcode) === rcodes.NXDOMAIN) return "unknown";
     return (parseMessage(reply)?.answers ?? []).map(({ end }) => reply.subarray(end - 4, end).join(".")).join(" ");
@@ -212,4 +210,11 @@ describe("the directory", () => {
     directory.takeView({ things: {} });
     expect(directory.instancesOf("db", null)).toEqual([]);
   });
+});
+
+it("only the DNS proxy can ask in the name of a task", async () => {
+  const { ask } = await start("enforcing", ready);
+  const askWith = (key: string) => ask("10.112.1.4", "db.service.aether", (query) => appendClient(query, web, proxyTokenOf(key)));
+  expect(await askWith("key")).toBe("10.112.2.10");
+  expect(await askWith("another key")).toBe("silent");
 });

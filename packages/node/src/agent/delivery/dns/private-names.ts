@@ -7,24 +7,28 @@ import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks
 import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentPorts, View } from "../../ports.ts";
+import { isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
 import { HttpRelay } from "../addresses/http-relay.ts";
 import { PrivateAddresses } from "../addresses/private-addresses.ts";
 import type { NetworkEnvironment, NetworkPorts } from "../ingress/network-ports.ts";
 import { PrivatePaths } from "../ingress/private-paths.ts";
 import type { Directory } from "./directory.ts";
-import { answerAtGateway } from "./gateway-resolver.ts";
+import { answerAtGateway, listLastingHosts } from "./gateway-resolver.ts";
 import type { Answer } from "./listener.ts";
 import type { NodeResolver } from "./node-resolver.ts";
+import { proxyTokenOf } from "./proxy/client-trailer.ts";
+import { DnsProxyProcess } from "./proxy/proxy-process.ts";
+import type { DnsClient, DnsProxyTable } from "./proxy/table.ts";
 import type { Zone } from "./zone.ts";
 
 export interface PrivateNamesOptions {
   readonly node: string;
   readonly key: string;
   readonly folder: { readonly path: string };
-  readonly log: Pick<AgentPorts["log"], "warn">;
+  readonly log: AgentPorts["log"];
   readonly directory: Directory;
-  readonly resolver: Pick<NodeResolver, "atGateway" | "fallback" | "forwarder" | "listenAt" | "servers">;
+  readonly resolver: Pick<NodeResolver, "atGateway" | "forwarder" | "listenAt" | "servers" | "upstreams">;
   readonly network: Omit<NetworkPorts, "onPathChange">;
   readonly view: () => Pick<View, "things">;
   readonly tasks: () => readonly Task[];
@@ -37,6 +41,10 @@ export class PrivateNames {
   readonly #options: PrivateNamesOptions;
   readonly #answer: Answer;
   readonly #httpRelay: HttpRelay;
+  readonly #proxy: DnsProxyProcess;
+  /** Compose services by id, from their start until the supervisor lists them as such. */
+  readonly #starting = new Map<string, Task>();
+  #isListening = false;
   /** The service of each lasting address that was given out only to be refused. */
   readonly #refusing = new Map<string, string>();
   readonly #privateZones = new WeakMap<Zone, Zone>();
@@ -53,6 +61,12 @@ export class PrivateNames {
     this.#httpRelay = new HttpRelay(options.folder.path, (why) =>
       options.log.warn("service-address-failed", { why, next: "HTTP to services passes the slower relay" }),
     );
+    this.#proxy = new DnsProxyProcess({
+      dataDir: options.folder.path,
+      log: options.log,
+      buildTable: () => this.#buildProxyTable(),
+      route: (dnsProxyClients) => this.#publish({ dnsProxyClients }),
+    });
     this.#answer = answerAtGateway({
       ...options,
       forwarder: resolver.forwarder,
@@ -76,13 +90,18 @@ export class PrivateNames {
     const listening = resolver.listenAt(paths.sources.agent, this.#answer).catch(() => undefined);
     const resolvers = resolver.servers.filter((host) => host !== paths.sources?.agent);
     this.#nodePorts ??= this.#listNodePorts(paths);
-    await this.#publish({
-      nodePorts: this.#nodePorts,
-      resolvers,
-      resolverPort: unprivilegedDnsPort,
-      fallbackResolver: resolver.fallback,
-    });
-    await listening;
+    await this.#publish({ nodePorts: this.#nodePorts, resolvers, resolverPort: unprivilegedDnsPort });
+    this.#isListening = (await listening) !== undefined;
+  }
+
+  /** Gives the DNS proxy the present names. Call it every few seconds, and when a task has new peers. Never rejects. */
+  async updateProxy(): Promise<void> {
+    // The proxy's address comes with the agent's own.
+    if (this.#isListening) await this.#proxy.update();
+  }
+
+  close(): Promise<void> {
+    return this.#proxy.close();
   }
 
   /** Call it before `follow` when an endpoint, a path or the network's part of the view has changed. */
@@ -95,6 +114,11 @@ export class PrivateNames {
     const range = portPolicyInView.entries(this.#options.view())[0]?.[1].network?.range;
     if (range === undefined || task.template.dns === false) return undefined;
     await this.follow();
+    // nginx sends all queries from one port, so the kernel would keep it with the server of its first query.
+    if (isComposeService(task)) {
+      this.#starting.set(task.id, task);
+      await this.updateProxy();
+    }
     return this.#options.resolver.atGateway(task, sharedAddresses(range).gateway);
   }
 
@@ -107,6 +131,34 @@ export class PrivateNames {
         return this.#publish({ lasting: this.#listLasting(), adoptedRelay });
       },
     });
+  }
+
+  #buildProxyTable(): DnsProxyTable | undefined {
+    const { key, folder, directory, resolver } = this.#options;
+    const { sources } = this.#paths();
+    const clients = this.#listComposeServices().map((task): readonly [string, DnsClient] => [
+      task.network?.address ?? "",
+      { tenant: task.tenant, hasInternet: task.template.internet !== false, hosts: listLastingHosts(key, directory, task) },
+    ]);
+    if (sources === undefined || clients.length === 0) return undefined;
+    return {
+      dataDir: folder.path,
+      listenAt: { host: sources.entrance, port: unprivilegedDnsPort },
+      agent: { host: sources.agent, port: unprivilegedDnsPort },
+      token: proxyTokenOf(key),
+      upstreams: resolver.upstreams,
+      clients: Object.fromEntries(clients),
+    };
+  }
+
+  /** Only those whose address the view still gives to them: its next holder may be another tenant's. */
+  #listComposeServices(): readonly Task[] {
+    const { view, tasks } = this.#options;
+    const hasAddress = ({ id, network }: Task) => networkAddressesInView.get(view(), network?.address ?? "")?.placement === id;
+    const listed = tasks().filter(isComposeService).filter(hasAddress);
+    for (const { id } of listed) this.#starting.delete(id);
+    for (const task of this.#starting.values()) if (!hasAddress(task)) this.#starting.delete(task.id);
+    return [...listed, ...this.#starting.values()];
   }
 
   #paths(): PrivatePaths {

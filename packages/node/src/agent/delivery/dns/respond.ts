@@ -1,12 +1,14 @@
 /** Turns the bytes of a DNS query into its answer, from the cluster's zone. It does no I/O. Section and flag names are those of RFC 1035. */
 import { randomInt } from "node:crypto";
 import {
+  addressData,
   classes,
   flags,
   headerBytes,
   messageBytesMax,
   nameBytes,
   parseMessage,
+  questionName,
   rcodes,
   recordBytes,
   types,
@@ -26,6 +28,7 @@ export interface Query {
   readonly bytesMax: number;
 }
 
+const addressTtlSeconds = 1;
 const plainBytesMax = 512;
 /** Fits an IPv6 packet on any link, without fragments. */
 const ednsBytesMax = 1_232;
@@ -134,7 +137,13 @@ function encodeAnswer({ query, records: found }: Prepared, turn: number): Buffer
 }
 
 /** An answer that the zone does not have. */
-export const answerWith = (query: Query, records: readonly Buffer[]): Buffer => message(query, flags.AA, records, [], []);
+export function addressAnswer(query: Query, host: string): Buffer {
+  const { type, data } = addressData(host);
+  const isAsked = query.question.type === type || query.question.type === types.ANY;
+  return message(query, flags.AA, isAsked ? [recordBytes(questionName, type, addressTtlSeconds, data)] : [], [], []);
+}
+
+export const rcodeOf = (answer: Buffer): number => answer.readUInt16BE(2) & flags.rcode;
 
 export const emptyAnswer = (query: Query, bits: number): Buffer => message(query, bits, [], [], []);
 

@@ -1,5 +1,4 @@
 /** What names, lasting addresses and the entrance need of the node's private network. `agent/network/ports.ts` explains the fields. */
-import type { HostPort } from "@aether/core/internal/kernel/address";
 
 /**
  * HAProxy gives up root, and workloads may run as `nobody`. So to send from one of the node's reserved addresses it takes a user that nothing
@@ -44,7 +43,7 @@ export interface NetworkEnvironment {
   readonly publicPorts: readonly Omit<NetworkTarget, "address">[];
   readonly resolvers: readonly string[];
   readonly resolverPort: number;
-  readonly fallbackResolver: HostPort | null;
+  readonly dnsProxyClients: readonly string[];
   readonly adoptedEntrance: readonly NetworkTarget[];
   readonly adoptedRelay: readonly NetworkTarget[];
 }

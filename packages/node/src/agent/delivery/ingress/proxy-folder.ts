@@ -1,6 +1,6 @@
 /**
- * A helper's run folder, which is in memory, and the process groups that run in it. The helper is an entrance's proxy, the relay or the
- * resolver's stand-in. The path follows from the agent's data folder, so a restarted agent finds the helper again.
+ * A helper's run folder, which is in memory, and the process groups that run in it. The helper is an entrance's proxy, the relay, the DNS
+ * proxy or the resolver's stand-in. The path follows from the agent's data folder, so a restarted agent finds the helper again.
  */
 import { spawn } from "node:child_process";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";

@@ -291,21 +291,6 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await expectCalls(site.host("n1"), { [`tcp:${instances.web.address}:5432`]: "10.112.9.4" }, "10.112.9.4");
   });
 
-  it("passes queries to the node's DNS server only while no agent listens, also from one port, and never without internet", async () => {
-    environment = { ...environment, resolverPort: 10_053, fallbackResolver: { host: "198.51.100.2", port: 5432 } };
-    await agent.detach("successor.0.1");
-    await attach("successor", { link: "veth", internet: false });
-    const web = site.instance("n1", "web.0.1");
-    const ask = async (caller: Programs, outcome: string) => {
-      await expectCalls(caller, { "udp:10.112.0.1:53": outcome }, "0.0.0.0:40000");
-      await expectCalls(caller, { "tcp:10.112.0.1:53": outcome });
-    };
-    await ask(web, "198.51.100.1");
-    await ask(site.instance("n1", "successor.0.1"), "refused");
-    await site.serve(site.host("n1"), [`10053@${agentAddress}`]);
-    await ask(web, instances.web.address);
-  });
-
   const toStorage = "tcp:198.51.100.2:5432";
   const listForwarding = () => site.host("n1").run(["sh", "-c", "grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding || true"]);
 

@@ -25,7 +25,6 @@ import {
 } from "../rule-text.ts";
 import { listContainerAddresses, listContainerFamilies } from "./bridges.ts";
 import type { ForwardingGuard } from "./forwarding.ts";
-import { renderResolverFallback } from "./resolver-fallback.ts";
 
 type Identified = PlannedInstance & { readonly identity: TaskIdentity };
 
@@ -67,7 +66,6 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
-    ...renderResolverFallback(plan, environment, priorities.destinations),
     sources: sourceRules(plan, tasks, environment),
     private_ports: privatePortRules(plan),
     refuse: rejectRules,

@@ -10,7 +10,8 @@ import { filterVersion, portText, ruleWith } from "../rule-text.ts";
 import type { Chains } from "./filter.ts";
 import { uplinkInterface } from "./names.ts";
 
-export function renderTranslation(plan: NetworkPlan, { lasting, resolverPort = 53 }: HostEnvironment): Chains {
+export function renderTranslation(plan: NetworkPlan, environment: HostEnvironment): Chains {
+  const { lasting, resolverPort = 53, dnsProxyClients = [] } = environment;
   const { own, settings } = plan;
   const here = plan.instances.filter(({ isHere }) => isHere);
   // The range is of IPv4, so nothing can be translated to a task at a node's IPv6 address.
@@ -18,10 +19,13 @@ export function renderTranslation(plan: NetworkPlan, { lasting, resolverPort = 5
   const onHost = new Map(translated.map((instance) => [instance.address, instance]));
   const guests = here.filter(({ link }) => link === "tap").map(({ address }) => address);
   const hosts = [...onHost.values()].map(({ host }) => host);
+  const query = `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53`;
+  const proxied = here.map(({ address }) => address).filter((address) => dnsProxyClients.includes(address));
   return {
     destinations: [
       "type nat hook prerouting priority dstnat",
-      `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${own.agent}:${resolverPort}`,
+      ...ruleWith(proxied, (list) => `${query} ip saddr ${list} dnat to ${own.entrance}:${resolverPort}`),
+      `${query} dnat to ${own.agent}:${resolverPort}`,
       ...ruleWith(
         here.flatMap(portTranslations),
         (map) => `dnat ip addr . port to ip daddr . meta l4proto . th dport map ${map}`,

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { namesIn } from "@aether/system/internal/read-or-empty";
 import { clearAddresses } from "../../delivery/addresses/kernel.ts";
+import { dnsProxyFolder } from "../../delivery/dns/proxy/table.ts";
 import { clearResolverHosts } from "../../delivery/dns/resolver-hosts.ts";
 import { clearTenantFilter, isFiltered } from "../../delivery/dns/tenant-filter.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
@@ -42,6 +43,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await Promise.allSettled(ends);
   await Promise.all(records.map(({ id }) => kill(id)));
   await clearAddresses(folder.path);
+  await dnsProxyFolder(folder.path).clear();
   await new DeadmanProcess(folder.path).dismiss();
   endService(folder.path);
   await Promise.all(ends);
