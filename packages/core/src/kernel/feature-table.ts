@@ -233,6 +233,7 @@ export const featureTable = {
   publicAddresses: { level: 8, agents: true, title: "public addresses of cloud machines" },
   resticOfCopies: { level: 8, agents: true, title: "DRBD copies on nodes that can back them up" },
   hostNames: { level: 8, agents: true, title: "host names of containers" },
+  dnsProxy: { level: 8, agents: true, title: "DNS proxies for Compose services" },
   clientCounts: { level: 8, title: "counts of requests by client" },
   imageTags: { level: 8, title: "tags beside the digests of images" },
   completedServices: { level: 8, title: "services that run once" },

@@ -153,6 +153,7 @@ export class NodeNames {
         tasks,
         directory: this.directory,
         resolver: this.#resolver,
+        hasStandIn: () => hasStandIn(this.#options.folder.path),
       });
     }));
   }

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/internal/kernel/address";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentFolder } from "../../folder.ts";
-import { isComposeService } from "../../workloads/runtime/own-interface.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
@@ -117,12 +116,12 @@ export class NodeResolver {
       if (task.template.kind !== "container") await remount(task, pidOf(task)).catch(warn);
   }
 
-  /** A task with an interface asks its gateway, and the router passes that to the listener of `listenAt`. */
-  atGateway(task: Task, gateway: string): TaskResolver {
+  /** A task with an interface asks its gateway, and the router passes that to the listener of `listenAt`, or to the DNS proxy. */
+  atGateway(task: Task, gateway: string, isProxied = false): TaskResolver {
     const { template } = task;
     const isClosed = template.internet === false;
     // Images for Docker count on one server. nginx asks all in turn and musl all at once, and the node's servers know no service.
-    const nameservers = nameserversOf(gateway, isClosed || isComposeService(task) ? [] : this.#serversBeyondLoopback());
+    const nameservers = nameserversOf(gateway, isClosed || isProxied ? [] : this.#serversBeyondLoopback());
     const reached = { address: addressText({ host: gateway, port: dnsPort }), nameservers };
     if (template.kind !== "process") return { ...reached, files: {} };
     return { ...reached, files: this.#writeFiles(isClosed ? "gateway-only.conf" : "gateway.conf", nameservers) };

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { endpointOf, type Endpoint, type EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
@@ -30,8 +31,9 @@ export interface PrivateNamesOptions {
   readonly directory: Directory;
   readonly resolver: Pick<NodeResolver, "atGateway" | "forwarder" | "listenAt" | "servers" | "upstreams">;
   readonly network: Omit<NetworkPorts, "onPathChange">;
-  readonly view: () => Pick<View, "things">;
+  readonly view: () => Pick<View, "things"> & Partial<Pick<View, "level">>;
   readonly tasks: () => readonly Task[];
+  readonly hasStandIn?: () => boolean;
 }
 
 /** Tenants choose the names of services, so the list of those that were asked for in vain needs an end. */
@@ -64,6 +66,7 @@ export class PrivateNames {
     this.#proxy = new DnsProxyProcess({
       dataDir: options.folder.path,
       log: options.log,
+      hasStandIn: () => options.hasStandIn?.() === true,
       buildTable: () => this.#buildProxyTable(),
       route: (dnsProxyClients) => this.#publish({ dnsProxyClients }),
     });
@@ -114,12 +117,12 @@ export class PrivateNames {
     const range = portPolicyInView.entries(this.#options.view())[0]?.[1].network?.range;
     if (range === undefined || task.template.dns === false) return undefined;
     await this.follow();
-    // nginx sends all queries from one port, so the kernel would keep it with the server of its first query.
-    if (isComposeService(task)) {
+    const isProxied = this.#isProxied(task);
+    if (isProxied) {
       this.#starting.set(task.id, task);
       await this.updateProxy();
     }
-    return this.#options.resolver.atGateway(task, sharedAddresses(range).gateway);
+    return this.#options.resolver.atGateway(task, sharedAddresses(range).gateway, isProxied);
   }
 
   /** As of the present view and paths. */
@@ -132,6 +135,9 @@ export class PrivateNames {
       },
     });
   }
+
+  /** Below that level the node may return to an agent that neither understands the proxy nor ends it. */
+  #isProxied = (task: Task): boolean => isComposeService(task) && levelSupports(this.#options.view().level ?? 0, "dnsProxy");
 
   #buildProxyTable(): DnsProxyTable | undefined {
     const { key, folder, directory, resolver } = this.#options;
@@ -155,7 +161,7 @@ export class PrivateNames {
   #listComposeServices(): readonly Task[] {
     const { view, tasks } = this.#options;
     const hasAddress = ({ id, network }: Task) => networkAddressesInView.get(view(), network?.address ?? "")?.placement === id;
-    const listed = tasks().filter(isComposeService).filter(hasAddress);
+    const listed = tasks().filter(this.#isProxied).filter(hasAddress);
     for (const { id } of listed) this.#starting.delete(id);
     for (const task of this.#starting.values()) if (!hasAddress(task)) this.#starting.delete(task.id);
     return [...listed, ...this.#starting.values()];

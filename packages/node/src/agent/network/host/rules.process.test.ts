@@ -291,6 +291,19 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await expectCalls(site.host("n1"), { [`tcp:${instances.web.address}:5432`]: "10.112.9.4" }, "10.112.9.4");
   });
 
+  it("leads a client that asks from one port to the DNS proxy, and back to the agent", async () => {
+    const askWith = async (dnsProxyClients: readonly string[], outcome: string) => {
+      environment = { ...environment, resolverPort: 10_053, dnsProxyClients };
+      await agent.update();
+      await expectCalls(site.instance("n1", "web.0.1"), { "udp:10.112.0.1:53": outcome }, "0.0.0.0:40000");
+    };
+    // Only the proxy's address has a server.
+    await site.serve(site.host("n1"), ["10053@10.112.1.3"]);
+    await askWith([], "refused");
+    await askWith([instances.web.address], instances.web.address);
+    await askWith([], "refused");
+  });
+
   const toStorage = "tcp:198.51.100.2:5432";
   const listForwarding = () => site.host("n1").run(["sh", "-c", "grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding || true"]);
 

@@ -19,9 +19,15 @@ export function renderTranslation(plan: NetworkPlan, environment: HostEnvironmen
   const onHost = new Map(translated.map((instance) => [instance.address, instance]));
   const guests = here.filter(({ link }) => link === "tap").map(({ address }) => address);
   const hosts = [...onHost.values()].map(({ host }) => host);
-  const query = `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53`;
+  const { gateway } = sharedAddresses(settings.range);
+  const query = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53`;
   const proxied = here.map(({ address }) => address).filter((address) => dnsProxyClients.includes(address));
   return {
+    // A translation lasts for as long as datagrams come, and nginx sends all from one port. Another zone ends it when the server changes.
+    zones: [
+      "type filter hook prerouting priority raw",
+      ...ruleWith(proxied, (list) => `ip saddr ${list} ip daddr ${gateway} udp dport 53 ct original zone set 1`),
+    ],
     destinations: [
       "type nat hook prerouting priority dstnat",
       ...ruleWith(proxied, (list) => `${query} ip saddr ${list} dnat to ${own.entrance}:${resolverPort}`),
@@ -39,7 +45,7 @@ export function renderTranslation(plan: NetworkPlan, environment: HostEnvironmen
       // An instance that reaches itself through its service's address would drop a packet from its own address.
       ...ruleWith(
         here.map(({ address }) => `${address} . ${address}`),
-        (pairs) => `ct status dnat ip saddr . ip daddr ${pairs} snat to ${sharedAddresses(settings.range).gateway}`,
+        (pairs) => `ct status dnat ip saddr . ip daddr ${pairs} snat to ${gateway}`,
       ),
     ],
   };

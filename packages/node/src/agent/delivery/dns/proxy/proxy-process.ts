@@ -8,6 +8,8 @@ import { dnsProxyFlag, dnsProxyFolder, type DnsProxyTable } from "./table.ts";
 interface DnsProxyPorts {
   readonly dataDir: string;
   readonly log: AgentPorts["log"];
+  /** Whether the agent is being upgraded. */
+  readonly hasStandIn: () => boolean;
   /** Undefined while the node needs no proxy. */
   readonly buildTable: () => DnsProxyTable | undefined;
   /** Has the router lead the queries from these addresses to the proxy, and all others to the agent. */
@@ -56,8 +58,9 @@ export class DnsProxyProcess {
 
   /** The router leads a client to the proxy only while the proxy knows that client. */
   async #apply(): Promise<void> {
-    const { buildTable, route } = this.#ports;
-    const table = buildTable();
+    const { buildTable, route, hasStandIn } = this.#ports;
+    // The stand-in may be of 0.7.0, which drops the proxy's queries. If a proxy runs, the stand-in's release has started it.
+    const table = hasStandIn() && !this.#folder.runs("proxy") ? undefined : buildTable();
     if (table === undefined) {
       await route([]);
       return this.#folder.clear();
