@@ -50,4 +50,14 @@ export const fixedWalks = {
     "drill:attach@0",
     "drill:set-address@0",
   ],
+  replacements: [
+    "create:same@0",
+    "back-up-app:all@0",
+    "restore-app:newest@0",
+    "replace-node:living@0",
+    "drill:compose@0",
+    "back-up-app:all@0",
+    "kill-node:database@0",
+    "replace-node:recovered@0",
+  ],
 } as const;
