@@ -137,6 +137,7 @@ export const separate: Readonly<Record<string, string>> = {
   apply: "./apply.ts",
   log: "./log-storage.ts",
   flip: "./bond-flip.ts",
+  compose: "./compose/waits.ts",
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { labCache } from "@aether/cloud/internal/testing/hosts/debian-root";
 import { pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
-import type { RentedServers } from "./servers.ts";
+import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
+import type { Operator } from "../../../testing/operator.ts";
 
 export const applicationsFolder = join(import.meta.dirname, "../../../../../../fixtures/applications");
 
@@ -61,7 +62,11 @@ export async function writeCertificate(prefix: string, host: string): Promise<vo
 }
 
 /** Only the lab's own hosts files lead Docker Hub's name to it, and the lab has no route out. It ends with the lab. */
-export async function serveImages({ lab, operator }: RentedServers, storage: string, machines: readonly string[]): Promise<void> {
+export async function serveImages(
+  { lab, operator }: { readonly lab: HostsLab; readonly operator: Pick<Operator, "env"> },
+  storage: string,
+  machines: readonly string[],
+): Promise<void> {
   const prefix = join(lab.folder, "registry");
   await writeCertificate(prefix, registryHost);
   const http = { addr: `${registryAddress}:443`, tls: { certificate: `${prefix}.crt`, key: `${prefix}.key` } };
