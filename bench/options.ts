@@ -55,7 +55,7 @@ const numbers = {
   "entries-most": { full: 5_000_000, quick: 40_000, about: "entries that growth goes up to" },
   "rows-most": { full: 1_000_000, quick: 20_000, about: "rows that growth and snapshot go up to" },
   agents: { full: 5_000, quick: 300, about: "agents with real sessions, at least 100" },
-  minutes: { full: 3, quick: 0.5, about: "minutes of constant load for the heap's guard" },
+  minutes: { full: 3, quick: 0.5, about: "minutes of load for the heap's guard, or for soak, which takes 120" },
 } as const;
 type NumberName = keyof typeof numbers;
 
@@ -140,6 +140,8 @@ export const separate: Readonly<Record<string, string>> = {
   compose: "./compose/waits.ts",
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
+  waits: "./waits.ts",
+  soak: "./soak/run.ts",
   driver: "./raft-driver.ts",
   instances: "./instances.ts",
   fairness: "./fairness/measure.ts",

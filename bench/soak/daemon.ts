@@ -1,0 +1,52 @@
+/** Reads what a daemon of a local cluster holds. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { measureFolders } from "@aether/node/internal/agent/workloads/bid/meter";
+import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
+import { waitFor } from "../../packages/cli/src/base/terminal/wait.ts";
+import { inspect, type Inspector } from "../inspector.ts";
+import type { Sample } from "./verdict.ts";
+
+export interface Daemon {
+  readonly name: string;
+  readonly pid: number;
+  /** Holds its log and its data folder. */
+  readonly folder: string;
+}
+
+const defaultInspectorPort = 9_229;
+
+/** SIGUSR1 opens Node's inspector at one fixed port. The daemon then moves it to another, so that the next daemon can do the same. */
+export async function openInspector(daemon: Daemon): Promise<Inspector> {
+  process.kill(daemon.pid, "SIGUSR1");
+  const first = await connect(daemon, defaultInspectorPort);
+  const port = await freePort();
+  await first.evaluate(`void setTimeout(() => {
+    const inspector = process.getBuiltinModule("inspector");
+    inspector.close();
+    inspector.open(${port}, "127.0.0.1");
+  }, 200)`);
+  first.close();
+  return connect(daemon, port);
+}
+
+/** The daemon's log shows that the port is its own, and not another program's. */
+async function connect({ name, folder }: Daemon, port: number): Promise<Inspector> {
+  await waitFor({ what: `the inspector of ${name} listens`, withinMs: 20_000 }, async () => {
+    const listens = readFileSync(join(folder, "aetherd.log"), "utf8").includes(`listening on ws://127.0.0.1:${port}/`);
+    return listens ? { ready: null } : { waiting: `port ${port} may be taken` };
+  });
+  return inspect(port, "aetherd.js");
+}
+
+export async function sampleDaemon({ pid, folder }: Daemon, inspector: Inspector): Promise<Sample> {
+  const sizes = await measureFolders(readdirSync(join(folder, "data")).map((name) => join(folder, "data", name)));
+  const children = namesIn("/proc", /^\d+$/).filter((other) => textIn(`/proc/${other}/status`).includes(`\nPPid:\t${pid}\n`));
+  return {
+    heap: Math.round((await inspector.heapBytes()) / 1_024),
+    "open files": readdirSync(`/proc/${pid}/fd`).length,
+    "child processes": children.length,
+    ...Object.fromEntries(Array.from(sizes, ([path, bytes]) => [relative(folder, path), bytes / 1_024])),
+  };
+}

@@ -1,0 +1,25 @@
+import { expect, it } from "vitest";
+import { compareHalves, isExcessive, type Sample } from "./verdict.ts";
+
+const findGrown = (sampleAt: (round: number) => Sample): readonly string[] =>
+  compareHalves(Array.from({ length: 200 }, (_, round) => sampleAt(round)))
+    .filter(isExcessive)
+    .map(({ measure }) => measure);
+
+it("finds slow leaks, and a folder that appears late", () => {
+  const grown = findGrown((round) => ({
+    heap: 40_000 + 30 * round,
+    "open files": round / 10,
+    ...(round > 150 && { "data/new": 900 }),
+  }));
+  expect(grown).toEqual(["heap", "open files", "data/new"]);
+});
+
+it("excuses warming up, a busy moment and what retention keeps", () => {
+  const grown = findGrown((round) => ({
+    heap: 500 * Math.min(round, 60),
+    "open files": round === 199 ? 90 : 30,
+    "data/log": 100 * round,
+  }));
+  expect(grown).toEqual([]);
+});
