@@ -39,6 +39,7 @@ export interface Release {
 }
 
 export const hasHaproxy = (await haproxyObstacle()) === null;
+export const slowFaultMs = 2_000;
 export const hostOf = (service: string): string => `${service}.test`;
 
 const shop = join(import.meta.dirname, "../../../../../../fixtures/applications/shop/shop.mjs");
@@ -82,7 +83,7 @@ ${deployment}
 command = ${JSON.stringify(command ?? [process.execPath, join(this.operator.folder, "shop.mjs")])}
 instances = ${instances}
 memory = "128MiB"
-environment = { RELEASE = "${version}", FAULT = "${fault}", SLOW_MS = "2000" }
+environment = { RELEASE = "${version}", FAULT = "${fault}", SLOW_MS = "${slowFaultMs}" }
 health = { path = "/up", interval = "${checkMs}ms", failures = ${30_000 / checkMs} }
 routes = [{ host = "${hostOf(service)}" }]`;
     const parsed = parseBlueprint(text, { env: {}, isFile: () => false, readText: () => "" });

@@ -4,7 +4,7 @@ import type { Strategy } from "@aether/core/internal/delivery/release/rollout";
 import type { Written } from "../../../base/context/api.ts";
 import { deathsOf, killInstance, type Kill } from "./kills.ts";
 import type { Load, Pace } from "./load.ts";
-import type { Release, Site } from "./site.ts";
+import { slowFaultMs, type Release, type Site } from "./site.ts";
 
 export interface Form {
   readonly instances: number;
@@ -168,6 +168,8 @@ async function badRelease(scene: Scene, { reason, isJudged, withinMs, keys = "" 
   kills.push(...(await deaths));
   await onlyAnswersFrom(scene, 1);
   assert.match(shown.reason, reason);
+  // Whichever reason came first, the entrances must have measured the delay.
+  if (service === "slow") assert.ok((shown.judgement?.candidate.p95Ms ?? 0) >= slowFaultMs, JSON.stringify(shown.judgement));
 
   const times = load.exchanges.filter(({ version }) => version === 2).map(({ began }) => began);
   if (service === "crash" || service === "unhealthy") assert.equal(times.length, 0, "answers of a release that was never ready");
