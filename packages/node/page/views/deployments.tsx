@@ -171,7 +171,8 @@ export function Deployment({ id }: { readonly id: string }) {
  */
 function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly Verb[] {
   const isJudgedWorse = deployment.judgement?.verdict === "worse" || judgement?.verdict === "worse";
-  return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !isJudgedWorse);
+  const needsForce = isJudgedWorse || deployment.isSuspended === true;
+  return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !needsForce);
 }
 
 /** The member sets `rollsBackAt` only while something keeps the candidate's instances from starting. */

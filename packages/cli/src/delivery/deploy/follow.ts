@@ -89,7 +89,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
         noted.add(one.id);
         tell(`note: ${text}`);
       }
-      const isOver = all.every(({ state }) => isFinal(state));
+      const isOver = all.every(({ state }) => isFinal(state)) || (goal !== "back" && all.some(staysSuspended));
       // Following ends early when at least one deployment rests, and none of the others has a step to go.
       const rests =
         goal === "rest" &&
@@ -144,6 +144,9 @@ function waitLine(deployment: DeploymentSummary): string {
 const isResting = ({ state, since, until }: DeploymentShown): boolean =>
   state === "waiting" || ((state === "observing" || state === "holding") && (until ?? Infinity) > since);
 
+/** Only a person lets it go on. A script must learn that the release does not serve. */
+const staysSuspended = ({ isSuspended, until }: DeploymentShown): boolean => isSuspended === true && until === null;
+
 /** Puts deployments that failed themselves before those that were rolled back with them: the error's first line and hint name the first. */
 export const causesFirst = <A extends { readonly reason: string }>(all: readonly A[]): readonly A[] =>
   all.toSorted((a, b) => Number(isTakenAlong(a.reason)) - Number(isTakenAlong(b.reason)));
@@ -167,6 +170,8 @@ async function conclude(
     );
     throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
   }
+  const suspended = goal === "end" ? all.find(staysSuspended) : undefined;
+  if (suspended !== undefined) throw new Failure(exit.failed, stateLine(suspended), nextText(suspended) ?? "");
   if (call.output === "json") return;
   for (const one of all) {
     const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;

@@ -1,5 +1,5 @@
 /** Which release of a service answers to the service's name in DNS. */
-import { activeOf } from "../deployment/state.ts";
+import { activeOf, isWithheld } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
@@ -16,7 +16,10 @@ export function findAlias(world: World, workload: string): string | undefined {
   if (service === undefined) return undefined;
   const row = activeOf(world, service.id)?.row;
   const leads =
-    row !== undefined && row.state !== "rolling-back" && (row.split ?? 0) >= (row.rollout.shrinks ? whole / 2 : whole);
+    row !== undefined &&
+    row.state !== "rolling-back" &&
+    !isWithheld(row) &&
+    (row.split ?? 0) >= (row.rollout.shrinks ? whole / 2 : whole);
   const release = leads ? row.release : service.row.stable;
   return release !== null && workloadName(service.id, release) === workload ? service.id : undefined;
 }

@@ -2,14 +2,26 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
-import { evaluateCandidate, isUnconfirmed, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
-import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
+import { evaluateCandidate, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
+import {
+  advance,
+  deployments,
+  isSuspended,
+  mayRetry,
+  stepOf,
+  type Deployment,
+  type DeploymentRow,
+  type Stage,
+} from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
 import type { World } from "../../kernel/world.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
 import type { BothSides } from "../routing/release-probe.ts";
+import { serviceOf } from "../release/release.ts";
+import { computeSides } from "./sides.ts";
+import { services } from "./state.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -25,8 +37,9 @@ export const verdictRules = [
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
     const evaluation = evaluateStage(world, deployment, traffic, at);
-    const next = consequence(deployment, stage, evaluation, at);
-    const isChanged = next !== undefined || evaluation.verdict !== stage.judged?.verdict;
+    const next = consequence(world, deployment, stage, evaluation, at);
+    const isChanged =
+      next !== undefined || evaluation.verdict !== stage.judged?.verdict || evaluation.unconfirmed !== stage.judged.unconfirmed;
     return { events: [...(isChanged ? [DeploymentJudged.of(id, evaluation)] : []), ...(next === undefined ? [] : [next])] };
   }),
 ];
@@ -36,13 +49,18 @@ const withoutUnanswered = ({ entrance, sides }: TrafficReading): TrafficReading 
   sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
 });
 
-export const evaluateStage = (
+export function evaluateStage(
   world: World,
   deployment: Deployment,
   { stable, candidate, isReproduced }: BothSides & Pick<Limits, "isReproduced">,
   now: number,
-): Judgement =>
-  evaluateCandidate(stable, candidate, { ...stageLimits(world, deployment, now), ...(isReproduced && { isReproduced }) });
+): Judgement {
+  const limits = { ...stageLimits(world, deployment, now), ...(isReproduced && { isReproduced }) };
+  const judgement = evaluateCandidate(stable, candidate, limits);
+  const { unconfirmed, ...counts } = judgement;
+  if (unconfirmed === undefined || deployment.row.suspension?.isOverruled !== true) return judgement;
+  return { ...counts, verdict: "fine", why: "it may be worse for one client, which a person has accepted" };
+}
 
 export const stageLimits = (world: World, { row }: Deployment, now: number): Limits => ({
   ...evaluationLimits(row, now),
@@ -61,19 +79,37 @@ export function evaluationLimits({ release, split, rollout, stage }: DeploymentR
 export const stageEnd = (row: DeploymentRow): number =>
   row.state === "observing" && row.stage !== null ? row.stage.since + (stepOf(row).observeMs ?? Infinity) : Infinity;
 
-function consequence(deployment: Deployment, stage: Stage, { verdict, why }: Judgement, now: number): DomainEvent | undefined {
+function consequence(
+  world: World,
+  deployment: Deployment,
+  stage: Stage,
+  judgement: Judgement,
+  now: number,
+): DomainEvent | undefined {
+  const { verdict, why, unconfirmed } = judgement;
   const { row } = deployment;
   const { evaluateMs } = row.rollout;
   // "Worse" must be found twice. Two evaluations in quick succession, as around an election, see nearly the same counts, and count as one.
-  const isSecond = stage.judged?.verdict === "worse" && now - stage.judged.at >= evaluateMs * 0.8;
+  const earlier = stage.judged !== null && now - stage.judged.at >= evaluateMs * 0.8 ? stage.judged : undefined;
+  const isSecond = earlier?.verdict === "worse";
   // The sides of an experiment get different visitors, and are meant to differ.
   const isExperiment = stepOf(row).observeMs === null;
   if (verdict === "broken" || (verdict === "worse" && isSecond && !isExperiment))
     return advance(deployment, "stage-failed", "rolling-back", {
       reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}`,
     });
-  // The end of a hold stops the old instances, and the one client may be a proxy with all visitors behind it.
-  const staysUnconfirmed = isUnconfirmed(why) && isUnconfirmed(stage.judged?.why ?? "");
+  if (isSuspended(row)) {
+    const isCleared = verdict !== "worse" && unconfirmed === undefined;
+    if (!isCleared || !mayRetry(row, now)) return undefined;
+    return advance(deployment, "resume-requested", "preparing", { reason: "it is no longer worse than the stable release" });
+  }
+  // The one client may be a proxy with all visitors behind it. The time between two verdicts lets a probe decide first.
+  const staysUnconfirmed = unconfirmed !== undefined && earlier?.unconfirmed !== undefined;
+  if (staysUnconfirmed && (unconfirmed === "broken" || !isExperiment) && canSuspend(world, deployment)) {
+    // A rolling release has no room for both releases at their full size, so it begins again.
+    const step = row.rollout.shrinks ? 0 : row.step;
+    return advance(deployment, "suspended", "waiting", { step, waitsFor: "little-traffic", reason: `suspended: ${why}` });
+  }
   if (row.state === "holding" && staysUnconfirmed && now >= stage.since + row.rollout.holdMs)
     return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: "little-traffic", reason: why });
   const end = stageEnd(row);
@@ -82,4 +118,11 @@ function consequence(deployment: Deployment, stage: Stage, { verdict, why }: Jud
   if (verdict === "little-traffic" && now < stage.since + extension * Math.max(end - stage.since, evaluateMs)) return undefined;
   const reason = verdict === "little-traffic" ? `too little traffic: ${why}` : why;
   return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: verdict, reason });
+}
+
+/** The stable release must run beside the candidate, and must not be the one that a person is leaving by a rollback or a restore. */
+function canSuspend(world: World, { id, row }: Deployment): boolean {
+  const service = world.get(services, serviceOf(id));
+  if (service === undefined || row.cause !== "deploy" || !supports(world, "clientCounts")) return false;
+  return computeSides(world, service).running.length > 1;
 }

@@ -1,6 +1,5 @@
 /** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `canary-verdict-rules.ts`. */
-import { isUnconfirmed } from "../deployment/canary-analysis.ts";
-import { advance, deployments, isLastStep, stepOf, type Deployment } from "../deployment/state.ts";
+import { advance, deployments, isLastStep, isWithheld, stepOf, type Deployment } from "../deployment/state.ts";
 import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -91,7 +90,9 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
 const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: Side) => Next>>> = {
   preparing({ world, now, sides, deployment, isDue }, candidate) {
     const { row } = deployment;
-    if (isDue(provenAt(candidate, row))) {
+    // A rolling release that begins again must not leave most traffic to a stable side which has not grown back.
+    const awaitsStable = isWithheld(row) && (sides.split ?? 0) > stepOf(row).split;
+    if (!awaitsStable && isDue(provenAt(candidate, row))) {
       if (!isGateClosed(row)) return [advance(deployment, "candidate-ready", "shifting")];
       const reason = `a person must approve ${percentText(stepOf(row).split)}`;
       return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
@@ -133,8 +134,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const { ready, size } = candidate;
     if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
-    const { verdict, why = "" } = stage?.judged ?? {};
-    const isInDoubt = verdict === "worse" || isUnconfirmed(why) || (ready.length === 0 && size > 0);
+    const { verdict, unconfirmed } = stage?.judged ?? {};
+    const isInDoubt = verdict === "worse" || unconfirmed !== undefined || (ready.length === 0 && size > 0);
     return !isInDoubt && !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;

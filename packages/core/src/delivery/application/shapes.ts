@@ -96,6 +96,8 @@ export const DeploymentSummary = named(
     strategy: Strategy,
     state: Schema.Literals(states),
     waitsFor: maybe(Schema.Literals(waitReasons)),
+    /** It waits without traffic, because it is worse for what may be one client. */
+    isSuspended: Schema.optionalKey(Schema.Literal(true)),
     /** The current step, counted from 1. */
     step: Count,
     steps: Schema.Array(Step),

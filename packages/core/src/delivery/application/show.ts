@@ -1,6 +1,6 @@
 /** Builds the API's answers about services and deployments from their rows. */
 import { lifetimeOf } from "../copies/state.ts";
-import { deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { deploymentsOf, isSuspended, isWithheld, mayRetry, type Deployment } from "../deployment/state.ts";
 import { allows } from "../deployment/transitions.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
@@ -143,9 +143,10 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     strategy: rollout.strategy,
     state,
     waitsFor: row.waiting?.for ?? null,
+    ...(isSuspended(row) && { isSuspended: true }),
     step: row.step + 1,
     steps: rollout.steps,
-    split: keepsSplit ? (row.split ?? 0) : 0,
+    split: keepsSplit && !isWithheld(row) ? (row.split ?? 0) : 0,
     reason,
     by,
     requestedAt,
@@ -156,7 +157,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
 }
 
 export function showDeployment(world: World, service: Service, deployment: Deployment, now: number): DeploymentShown {
-  const { state, timeline } = deployment.row;
+  const { state, timeline, suspension } = deployment.row;
   const sides = computeSides(world, service);
   // The service's sides are this deployment's only while it is the active one, and until its candidate has become the stable side.
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
@@ -172,7 +173,8 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(stop?.needsPerson === true && { waitsForStart: true }),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
     ...(state === "preparing" && candidate !== undefined && showProving(world, service, sides)),
-    ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
+    ...(suspension && mayRetry(deployment.row, now) && { until: suspension.retriesUntil }),
+    ...((state === "rolling-back" || isWithheld(deployment.row)) && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
     ...(instances && { instances }),

@@ -1,6 +1,6 @@
 /** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
 import { supports } from "../../cluster/cluster/state.ts";
-import { activeOf, phaseOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
+import { activeOf, isWithheld, phaseOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -66,6 +66,7 @@ export function computeSides(world: World, service: Service): Sides {
   if (row.state !== "rolling-back") {
     const split = servesUnproven(world, service, row, stable, candidate) ? whole : row.split;
     if (isShared || stable === undefined || staysDown(world, service, stable, row)) return { ...only(candidate), split };
+    if (isWithheld(row)) return { ...only(stable), ...withhold(world, service, row, stable, candidate) };
     return { ...only(stable), running: [stable, candidate], split: effectiveSplit(split, stable, candidate) };
   }
   if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
@@ -75,6 +76,15 @@ export function computeSides(world: World, service: Service): Sides {
   const rest = standIns(service.row, candidate, stable.size - stable.ready.length);
   const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
   return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
+}
+
+/** A suspended candidate serves only in place of stable instances: those that a rolling release has stopped, or all if none is ready. */
+function withhold(world: World, service: Service, row: DeploymentRow, stable: Side, ofStep: Side) {
+  const standsIn = row.rollout.shrinks || stable.ready.length === 0;
+  const lackingShare = standsIn && stable.size > 0 ? Math.floor(whole * (1 - stable.ready.length / stable.size)) : 0;
+  const share = Math.min(lackingShare, row.split ?? 0);
+  const candidate = computeSide(world, service, row.release, Math.max(ofStep.size, instancesFor(stable.size, share)));
+  return { candidate, running: [stable, candidate], split: effectiveSplit(share, stable, candidate) };
 }
 
 /**

@@ -1,6 +1,6 @@
 /** What a person may do to a deployment that is under way. */
 import * as commands from "../deployment/commands.ts";
-import { advance, deployments, isLastStep, phaseOf, type Deployment } from "../deployment/state.ts";
+import { advance, deployments, isLastStep, isSuspended, mayRetry, phaseOf, type Deployment } from "../deployment/state.ts";
 import { allows, isFinal, type State } from "../deployment/transitions.ts";
 import { reject, nothing, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
@@ -30,14 +30,16 @@ export const steeringRules = [
       const { verdict, why } = row.stage?.judged ?? {};
       if (verdict === "worse" && !force)
         return reject("conflict", `${id} is worse than the release before: ${why}`, "add --force to promote it all the same");
+      if (isSuspended(row) && !force)
+        return reject("conflict", `${id} is ${row.reason}`, "add --force to promote it all the same");
       const nextStep = isBeforeStep ? row.step : row.step + 1;
       const step = full ? row.rollout.steps.length - 1 : nextStep;
       return { events: [advance(deployment, "promoted", "preparing", { step, reason: noted("promoted", reason) })] };
     }),
   ),
   commands.PauseDeployment.decidedBy(
-    withDeployment((deployment, { reason }) => {
-      if (deployment.row.state === "waiting") return pauseRefusal(deployment) ?? nothing;
+    withDeployment((deployment, { reason }, now) => {
+      if (deployment.row.state === "waiting") return pauseRefusal(deployment, now) ?? nothing;
       if (!allows(deployment.row.state, "pause-requested")) return illegal(deployment, "paused");
       return {
         events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })],
@@ -84,7 +86,10 @@ export function abort(deployment: Deployment, reason: string): readonly DomainEv
 }
 
 /** Refuses to pause a wait that ends by itself, which a pause would not prevent. Any other wait is as good as a pause. */
-function pauseRefusal({ id, row: { waiting, rollout } }: Deployment): Rejection | undefined {
+function pauseRefusal({ id, row }: Deployment, now: number): Rejection | undefined {
+  const { waiting, rollout } = row;
+  if (mayRetry(row, now))
+    return reject("illegal_transition", `${id} is suspended, and may yet go on by itself`, `to go back: aether app cancel ${id}`);
   if (waiting?.for === "proxy-behind")
     return reject(
       "illegal_transition",
@@ -113,9 +118,11 @@ function illegal({ id, row }: Deployment, done: string): Rejection {
   return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
 }
 
-function withDeployment<C extends Command>(rule: (deployment: Deployment, command: C) => Decision): Decide<C> {
+function withDeployment<C extends Command>(rule: (deployment: Deployment, command: C, now: number) => Decision): Decide<C> {
   return (world, command, context) => {
     const deployment = visibleDeployment(world, context.actor, command.id);
-    return deployment === undefined ? noDeployment(command.id) : (actorRefusal(world, context) ?? rule(deployment, command));
+    return deployment === undefined
+      ? noDeployment(command.id)
+      : (actorRefusal(world, context) ?? rule(deployment, command, context.at));
   };
 }

@@ -1,6 +1,7 @@
 /** The routing that a service's sides ask for. */
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { isWithheld } from "../deployment/state.ts";
 import type { ServiceRelease } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { needsHttps, portOfRoute } from "../release/route-ports.ts";
@@ -54,10 +55,11 @@ export function planRouting(
   };
   if (routes.length === 0 || first === undefined || second === undefined || deployment === undefined || split === null)
     return plain;
+  const matches = isWithheld(deployment.row) ? [] : deployment.row.rollout.matches;
   const rules: Rule[] = [
     { by: "header", name: sideHeader, value: "stable", side: first.workload },
     { by: "header", name: sideHeader, value: "candidate", side: second.workload },
-    ...deployment.row.rollout.matches.map((match) => ({ ...match, side: second.workload })),
+    ...matches.map((match) => ({ ...match, side: second.workload })),
   ];
   return { ...plain, rules, sticky: split > 0 && split < whole ? deployment.id : null };
 }

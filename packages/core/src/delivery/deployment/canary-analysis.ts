@@ -21,6 +21,8 @@ export type Counts = typeof Counts.Type;
 export const Judgement = Schema.Struct({
   verdict: Schema.Literals(["broken", "worse", "little-traffic", "stable-unhealthy", "fine"]),
   why: text(200),
+  /** With `little-traffic`: the verdict that lacks only a second client. Feature level 8. */
+  unconfirmed: Schema.optionalKey(Schema.Literals(["broken", "worse"])),
   stable: Counts,
   candidate: Counts,
   slowMs: Schema.NullOr(Index),
@@ -73,13 +75,14 @@ const gravity: Readonly<Record<Judgement["verdict"], number>> = {
  */
 export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
   const judgement = compareSides(stableTraffic, candidateTraffic, limits);
-  if (gravity[judgement.verdict] === 0) return judgement;
+  if (!isAgainst(judgement)) return judgement;
   const remainders = [
     compareWithoutShared(stableTraffic, candidateTraffic, limits),
     ...(limits.isReproduced === true ? [] : compareWithoutEachClient(stableTraffic, candidateTraffic, limits)),
   ];
   const mildest = remainders.reduce((mild, next) => (gravity[next.verdict] < gravity[mild.verdict] ? next : mild), judgement);
-  return { ...judgement, verdict: mildest.verdict, why: mildest.why };
+  if (mildest !== unconfirmed) return { ...judgement, verdict: mildest.verdict, why: mildest.why };
+  return { ...judgement, ...unconfirmed, unconfirmed: judgement.verdict === "broken" ? "broken" : "worse" };
 }
 
 type Conclusion = Pick<Judgement, "verdict" | "why">;
@@ -89,14 +92,11 @@ const unconfirmed: Conclusion = {
   why: "it is worse, but perhaps only for one client: neither other clients nor the entrance's own requests confirm it",
 };
 
-/** For a verdict's `why`, or for a deployment's reason to wait. */
-export const isUnconfirmed = (why: string): boolean => why.endsWith(unconfirmed.why);
-
 const isAgainst = ({ verdict }: Conclusion): boolean => gravity[verdict] > 0;
 
 /** Whether a verdict against the candidate lacks only a second client. An entrance can be that client (routing/release-probe.ts). */
 export const needsProbe = ({ stable, candidate }: BothSides, limits: Limits): boolean =>
-  isUnconfirmed(evaluateCandidate(stable, candidate, limits).why);
+  evaluateCandidate(stable, candidate, limits).unconfirmed !== undefined;
 
 /** Whether the candidate is also worse for an entrance's own requests. */
 export function isReproducedBy(probed: BothSides, visitors: BothSides, limits: Limits): boolean {

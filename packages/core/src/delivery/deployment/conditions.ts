@@ -1,7 +1,6 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import { serviceOf } from "../release/release.ts";
-import { isUnconfirmed } from "./canary-analysis.ts";
-import { deploymentsOf, type DeploymentRow } from "./state.ts";
+import { deploymentsOf, isSuspended, type DeploymentRow } from "./state.ts";
 
 export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
   {
@@ -9,7 +8,8 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
     about: "a deployment waits for a person",
     severity: "warning",
     forMs: 0,
-    check({ waiting, reason }, id) {
+    check(row, id) {
+      const { waiting, reason, stage } = row;
       if (waiting === null) return null;
       const summary = `deployment ${id} waits${reason === "" ? "" : `: ${reason}`}`;
       if (waiting.for === "proxy-behind")
@@ -17,11 +17,11 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       if (waiting.for === "stable-unhealthy")
         return { summary, next: { when: "to see both versions", command: `aether app status ${id}` }, needsPerson: true };
       // The one client may be a proxy with all visitors behind it, so the way back comes first.
-      if (isUnconfirmed(reason))
+      if (isSuspended(row) || stage?.judged?.unconfirmed !== undefined)
         return {
           summary,
-          next: { when: "if visitors are affected", command: `aether app cancel ${id}` },
-          alternatives: [{ when: "if one client has provoked it", command: `aether app promote ${id}` }],
+          next: { when: "if the release is at fault", command: `aether app cancel ${id}` },
+          alternatives: [{ when: "if one client has provoked it", command: `aether app promote ${id} --force` }],
           needsPerson: true,
           action: post("Roll back", `/v1/deployments/${id}/rollback`, {}),
         };

@@ -19,6 +19,16 @@ export interface Stage {
   readonly judged: (Judgement & { readonly at: number }) | null;
 }
 
+/** A candidate that may be worse for only one client loses its traffic, and is not rolled back. Feature level 8. */
+export interface Suspension {
+  /** `returning`: the deployment goes on, and the traffic returns with its next shift. */
+  readonly phase: "waiting" | "returning" | "ended";
+  /** Before this time it goes on by itself, if the stable release turns out to be no better. */
+  readonly retriesUntil: number;
+  /** A person has promoted it, so verdicts that rest on one client no longer count. */
+  readonly isOverruled: boolean;
+}
+
 export interface TimelineEntry {
   readonly at: number;
   /** Null: the leader. */
@@ -47,6 +57,8 @@ export interface DeploymentRow extends Omit<typeof DeploymentRequested.Type, "ty
   readonly split: number | null;
   readonly confirmed: number | null;
   readonly stage: Stage | null;
+  /** The newest one. */
+  readonly suspension?: Suspension;
   /** Why it waits, or why it did not complete. */
   readonly reason: string;
   /** The newest entries. */
@@ -55,6 +67,8 @@ export interface DeploymentRow extends Omit<typeof DeploymentRequested.Type, "ty
 export type Deployment = Stored<DeploymentRow>;
 
 const timelineKept = 100;
+/** A suspended deployment watches the stable release for so many evaluations. */
+const retryEvaluations = 6;
 
 export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state"> = {
   name: "deployment",
@@ -85,6 +99,15 @@ export const isLastStep = ({ rollout, step }: DeploymentRow): boolean => step ==
 
 /** The state that it is in, or waits in. */
 export const phaseOf = ({ state, waiting }: DeploymentRow): State => waiting?.in ?? state;
+
+export const isSuspended = ({ state, suspension }: DeploymentRow): boolean =>
+  state === "waiting" && suspension?.phase === "waiting";
+
+export const mayRetry = (row: DeploymentRow, now: number): boolean =>
+  isSuspended(row) && now < (row.suspension?.retriesUntil ?? 0);
+
+/** Whether a suspension keeps `split` from the candidate. */
+export const isWithheld = ({ suspension }: DeploymentRow): boolean => suspension !== undefined && suspension.phase !== "ended";
 
 type Details = Partial<Pick<typeof DeploymentAdvanced.Type, "step" | "waitsFor" | "from" | "reason">>;
 
@@ -158,7 +181,30 @@ function advanced(row: DeploymentRow, event: typeof DeploymentAdvanced.Type, con
     stage: stageAfter(row, event, context),
     // A finished rollback keeps the reason for which it began.
     reason: state === "rolled-back" ? row.reason : event.reason,
+    ...suspensionFields(row, event, context),
   };
+}
+
+function suspensionFields(
+  row: DeploymentRow,
+  { trigger, state }: typeof DeploymentAdvanced.Type,
+  { at }: EventContext,
+): Partial<DeploymentRow> {
+  const { suspension, waiting, rollout } = row;
+  if (trigger === "suspended") {
+    // A second retry would send visitors back and forth, and no retry may end a person's pause.
+    const retryMs = suspension === undefined && waiting?.for !== "paused" ? retryEvaluations * rollout.evaluateMs : 0;
+    return {
+      suspension: { phase: "waiting", retriesUntil: at + retryMs, isOverruled: false },
+      // The step begins again when the deployment goes on. The stage stays, so that a probe can still confirm its verdict.
+      waiting: { for: "little-traffic", in: "preparing" },
+      confirmed: 0,
+    };
+  }
+  if (suspension === undefined) return {};
+  if (isSuspended(row) && state === "preparing")
+    return { suspension: { ...suspension, phase: "returning", isOverruled: trigger === "promoted" }, stage: null };
+  return state === "shifting" ? { suspension: { ...suspension, phase: "ended" } } : {};
 }
 
 function stageAfter(

@@ -26,6 +26,8 @@ export const triggers = [
   "stage-passed",
   "stage-failed",
   "stage-inconclusive",
+  // Feature level 8.
+  "suspended",
   "promoted",
   "pause-requested",
   "resume-requested",
@@ -43,7 +45,12 @@ export const waitReasons = ["gate", "paused", "little-traffic", "stable-unhealth
 export type WaitReason = (typeof waitReasons)[number];
 
 const back = ["rolling-back"] as const;
-const reversible = { "rollback-requested": back, "candidate-failed": back, "stage-failed": back } as const;
+const reversible = {
+  "rollback-requested": back,
+  "candidate-failed": back,
+  "stage-failed": back,
+  suspended: ["waiting"],
+} as const;
 const pausable = { ...reversible, "pause-requested": ["waiting"] } as const;
 
 export const deploymentTransitions: Readonly<Record<State, Readonly<Partial<Record<Trigger, readonly State[]>>>>> = {

@@ -8,7 +8,7 @@
  */
 import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
-import { deployments, type DeploymentRow } from "../../delivery/deployment/state.ts";
+import { deployments, isSuspended, isWithheld, type DeploymentRow } from "../../delivery/deployment/state.ts";
 import { isFinal, type WaitReason } from "../../delivery/deployment/transitions.ts";
 import { fences, type FenceRow } from "../../fencing/fence/state.ts";
 import { pendingStates } from "../../fencing/fence/transitions.ts";
@@ -90,17 +90,19 @@ function source<Row>(
 /** A deployment is listed until it is in a final state, so also while it rolls back. */
 function describeDeployment({ id, row }: Stored<DeploymentRow>): Line | null {
   if (isFinal(row.state)) return null;
-  const trafficShare = row.split === null ? "" : `, ${percentText(row.split)} of the traffic`;
+  const trafficShare = row.split === null || isWithheld(row) ? "" : `, ${percentText(row.split)} of the traffic`;
   return {
     state: row.state,
     text: withReason(`deployment ${id} is ${row.state}${trafficShare}`, row.reason),
     since: row.requestedAt,
     progress: { done: row.step, total: row.rollout.steps.length },
-    command: row.waiting === null ? null : commandForWait(id, row.waiting.for),
+    command: commandForWait(id, row),
   };
 }
 
-function commandForWait(deployment: string, waitReason: WaitReason): string | null {
+function commandForWait(deployment: string, row: DeploymentRow): string | null {
+  if (row.waiting === null) return null;
+  if (isSuspended(row)) return `aether app status ${deployment}`;
   const commands: Record<WaitReason, string | null> = {
     gate: `aether app promote ${deployment}`,
     "little-traffic": `aether app promote ${deployment}`,
@@ -109,7 +111,7 @@ function commandForWait(deployment: string, waitReason: WaitReason): string | nu
     // The deployment waits for an entrance that is late, and not for a person.
     "proxy-behind": null,
   };
-  return commands[waitReason];
+  return commands[row.waiting.for];
 }
 
 /** A fence is listed while the cluster still seeks a proof that the node is off: in the states requested, acting and unproven. */

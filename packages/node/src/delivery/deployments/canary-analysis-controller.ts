@@ -30,11 +30,20 @@ export const canaryAnalysisController = (ports: {
   start({ world, wakeIn, wake }) {
     let watches = new Map<string, Watch>();
 
+    function evaluateNow(id: string): void {
+      const watch = watches.get(id);
+      if (watch !== undefined) watch.at = 0;
+      wake();
+    }
+
     function ensureWatch(deployment: Deployment): Watch {
       const { id = 0, baseline = null, since = 0, judged = null } = deployment.row.stage ?? {};
       const known = watches.get(deployment.id);
       if (known?.stage === id && (known.meter === null) === (baseline === null)) return known;
-      const probes = new StageProbes((question) => ports.askAgents(question));
+      const probes = new StageProbes(
+        (question) => ports.askAgents(question),
+        () => evaluateNow(deployment.id),
+      );
       return baseline === null
         ? { stage: id, meter: null, probes, at: 0 }
         : { stage: id, meter: new StageMeter(world, deployment), probes, at: judged?.at ?? since };
@@ -58,10 +67,11 @@ export const canaryAnalysisController = (ports: {
           due.map(({ deployment }) => deployment),
         );
         wake();
-        const commands = due.flatMap(({ deployment, watch }, at) =>
-          isEvidence(world, deployment, readings[at] ?? []) ? [buildCommand(world, deployment, watch, readings[at] ?? [])] : [],
+        return due.flatMap(({ deployment, watch }, at) =>
+          isEvidence(world, deployment, readings[at] ?? [])
+            ? [buildCommand(world, deployment, watch, readings[at] ?? [], now)]
+            : [],
         );
-        return Promise.all(commands);
       },
     };
   },
@@ -73,17 +83,18 @@ function dueAt({ row }: Deployment, { meter, at }: Watch): number {
   return Math.min(at + row.rollout.evaluateMs, end > at ? end : Infinity);
 }
 
-async function buildCommand(
+function buildCommand(
   world: World,
   deployment: Deployment,
   watch: Watch,
   readings: readonly TrafficReading[],
-): Promise<Command> {
+  now: number,
+): Command {
   const { id } = deployment;
   const { stage, meter, probes } = watch;
   if (meter !== null) {
     const traffic = meter.advance(readings);
-    const isReproduced = await probes.reproduce(world, deployment, traffic, watch.at);
+    const isReproduced = probes.reproduce(world, deployment, traffic, now);
     return JudgeDeployment.of(id, { stage, ...traffic, ...(isReproduced && { isReproduced }) });
   }
   const own = readings.map(({ entrance, sides }) => ({

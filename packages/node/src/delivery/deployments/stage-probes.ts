@@ -1,7 +1,7 @@
 /** Has an entrance probe both releases when a verdict against the candidate may rest on one client. A stage's probes add up. */
 import * as Schema from "effect/Schema";
 import { stageLimits } from "@aether/core/internal/delivery/application/canary-verdict-rules";
-import { isReproducedBy, needsProbe } from "@aether/core/internal/delivery/deployment/canary-analysis";
+import { isReproducedBy, needsProbe, type Limits } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import type { Deployment } from "@aether/core/internal/delivery/deployment/state";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
@@ -28,36 +28,51 @@ const isAnswer = Schema.is(Schema.Struct({ stable: Traffic, candidate: Traffic }
 
 export class StageProbes {
   readonly #ask: Ask;
+  readonly #onReproduced: () => void;
   #sums: BothSides = { stable: noTraffic, candidate: noTraffic };
   #count = 0;
   #lastAt = 0;
+  #isRunning = false;
 
-  constructor(ask: Ask) {
+  constructor(ask: Ask, onReproduced: () => void) {
     this.#ask = ask;
+    this.#onReproduced = onReproduced;
   }
 
-  /** Whether the entrances' own requests meet the fault that `visitors` shows. False if the verdict does not depend on that. */
-  async reproduce(world: World, deployment: Deployment, visitors: BothSides, now: number): Promise<boolean> {
+  /**
+   * Whether the probes so far have met the fault that `visitors` shows. False if the verdict does not depend on that.
+   * The next probe runs in the background, because it may take seconds, and the verdicts of all deployments would wait for it.
+   */
+  reproduce(world: World, deployment: Deployment, visitors: BothSides, now: number): boolean {
     const limits = stageLimits(world, deployment, now);
+    if (!needsProbe(visitors, limits)) return false;
+    if (isReproducedBy(this.#sums, visitors, limits)) return true;
     const isDue = this.#count < quickProbes || now - this.#lastAt >= laterPauseMs;
-    if (!isDue || !needsProbe(visitors, limits)) return false;
+    if (!isDue || this.#isRunning) return false;
+    this.#lastAt = now;
+    void this.#probe(world, deployment, visitors, limits);
+    return false;
+  }
+
+  async #probe(world: World, deployment: Deployment, visitors: BothSides, limits: Limits): Promise<void> {
     const entrances = liveEntrances(world);
     // The entrances take turns, because one may be too old for the question, or may have seen no failed page.
     const entrance = entrances[this.#count++ % entrances.length];
-    this.#lastAt = now;
-    if (entrance === undefined) return false;
+    if (entrance === undefined) return;
     const body: ReleaseProbe = {
       service: serviceOf(deployment.id),
       ...nameSides(world, deployment),
       withFailedPages: limits.areVisitorsHidden === true,
     };
+    this.#isRunning = true;
     const [reply] = await this.#ask({ names: [entrance], topic: releaseProbeTopic, body, withinMs }).catch(() => []);
+    this.#isRunning = false;
     const probed = reply?.body;
-    if (!isAnswer(probed)) return false;
+    if (!isAnswer(probed)) return;
     this.#sums = {
       stable: addTraffic(this.#sums.stable, probed.stable),
       candidate: addTraffic(this.#sums.candidate, probed.candidate),
     };
-    return isReproducedBy(this.#sums, visitors, limits);
+    if (isReproducedBy(this.#sums, visitors, limits)) this.#onReproduced();
   }
 }

@@ -41,6 +41,9 @@ export class Site extends Market {
   /** What each probe finds, and the probes that were asked for. */
   probed: BothSides | undefined;
   readonly probes: unknown[] = [];
+  probeMs = 0;
+  /** Takes the place of every release's `FAULT`. */
+  sharedFault: string | undefined;
   /** The entrance takes no new routing, and answers no question. */
   isLate = false;
   /** It takes routings, and its receipts are lost. */
@@ -60,7 +63,10 @@ export class Site extends Market {
       () => new Date(0),
     );
     const askAgents = async ({ topic, body }: Question) => {
-      if (topic === releaseProbeTopic) this.probes.push(body);
+      if (topic === releaseProbeTopic) {
+        this.probes.push(body);
+        await new Promise<void>((resolve) => void clock.after(this.probeMs, resolve));
+      }
       return this.isLate ? [] : [{ name: "edge", body: topic === releaseProbeTopic ? this.probed : this.#readings() }];
     };
     void new Runner([serviceController, canaryAnalysisController({ askAgents })], {
@@ -172,7 +178,7 @@ export class Site extends Market {
   }
 
   #visit(routing: string, { name: side, weight }: Routing["sides"][number]): void {
-    const fault = this.world.get(workloads, side)?.row.spec.template.environment["FAULT"];
+    const fault = this.sharedFault ?? this.world.get(workloads, side)?.row.spec.template.environment["FAULT"];
     const asked = (this.requestsPerS * (tickMs / 1_000) * weight) / 10_000;
     const latencyMs = 1_000 * Number(/^(\d+)s$/.exec(fault ?? "")?.[1] ?? 0);
     if (latencyMs > 0) this.#waiting.push({ routing, side, requests: asked, dueAt: this.clock.now() + latencyMs, latencyMs });
