@@ -93,6 +93,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
       // Following ends early when at least one deployment rests, and none of the others has a step to go.
       const rests =
         goal === "rest" &&
+        all.every(({ isSuspended }) => isSuspended !== true) &&
         all.some(isResting) &&
         all.every((one) => isResting(one) || ["holding", "completed"].includes(one.state));
       const waitsForStart = all.some((one) => one.waitsForStart === true);
@@ -170,7 +171,7 @@ async function conclude(
     );
     throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
   }
-  const suspended = goal === "end" ? all.find(staysSuspended) : undefined;
+  const suspended = goal === "back" ? undefined : all.find(staysSuspended);
   if (suspended !== undefined) throw new Failure(exit.failed, stateLine(suspended), nextText(suspended) ?? "");
   if (call.output === "json") return;
   for (const one of all) {

@@ -99,7 +99,9 @@ function consequence(
       reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}`,
     });
   if (isSuspended(row)) {
-    const isCleared = verdict !== "worse" && unconfirmed === undefined;
+    // A restart of the leader and the proxies loses the counts, and that clears nobody.
+    const hasCounts = judgement.candidate.requests >= Math.max(1, stage.judged?.candidate.requests ?? 0);
+    const isCleared = hasCounts && verdict !== "worse" && unconfirmed === undefined;
     if (!isCleared || !mayRetry(row, now)) return undefined;
     return advance(deployment, "resume-requested", "preparing", { reason: "it is no longer worse than the stable release" });
   }

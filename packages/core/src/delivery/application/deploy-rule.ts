@@ -13,7 +13,7 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import { planCopy } from "../copies/plan.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
-import { deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { deploymentsOf, isSuspended, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
@@ -173,7 +173,9 @@ function compareBlueprint(
   const changesRelease = changes.some(({ action }) => action === "release" || action === "amend");
   if (!changesRelease && !changesJobs(world, command, jobs)) return { changes, replaced: [], isRepetition: true };
 
-  if (command.replace !== true) {
+  // A pipeline must be able to bring the fix for a suspended release, as it can after a rollback.
+  const suspended = underWay.flatMap(({ id, row }) => (isSuspended(row) ? [id, ...row.together] : []));
+  if (command.replace !== true && underWay.some(({ id }) => !suspended.includes(id))) {
     const hint = "wait for it, or add --replace to roll it back and deploy this instead";
     return reject("conflict", `${first.id} is still ${first.row.state}`, hint);
   }

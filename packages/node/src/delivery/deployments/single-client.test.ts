@@ -82,6 +82,15 @@ it("only a forced promotion overrules the visitor, who then cannot stop the rele
   expect(site.running()).toBe("web-r2 ×4");
 });
 
+it("the next release replaces a suspended one and its sibling", async () => {
+  const blueprint = (release: number, fault = "0") => serviceText(release, "", fault) + serviceText(release, "", "0", "api");
+  const site = await servingSite(blueprint(1));
+  site.hasOneClient = true;
+  await site.deploy(blueprint(2, "0.5"), "canary");
+  await site.pass(30_000);
+  expect((await site.deploy(blueprint(3))).replaced.toSorted()).toEqual(["api.2", "web.2"]);
+});
+
 it("a resumed release is measured again, and suspended again", async () => {
   const site = await suspendedInHold();
   site.must("ResumeDeployment", "web.2", {});
