@@ -106,7 +106,7 @@ describe("the list is passed by", () => {
     const site = new Site();
     const asked = recordGuards();
     site.restore(database("other"));
-    expect(asked["ApplyRestore"]).toEqual([...ofEachStep, "guardOwners", "guardRestoreFromGit", "guardData"]);
+    expect(asked["ApplyRestore"]).toEqual([...ofEachStep, "guardOwners", "guardRestoreFromGit", "guardHandovers", "guardData"]);
   });
 
   it("a changed cluster file, whose own guards come first", () => {

@@ -22,6 +22,12 @@ import { ApproveProposal } from "./sources/proposal/commands.ts";
 import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
 import { admitInScope, guardScope } from "./sources/scope/guard.ts";
 import { isPersonRole } from "./kernel/person.ts";
+import { DeployApplication } from "./delivery/application/commands.ts";
+import { guardHandovers } from "./sources/scope/handovers.ts";
+import { guardJobProposals } from "./sources/proposal/guard.ts";
+import { RemoveTrustRule, SetTrustRule } from "./identity/pipeline/commands.ts";
+import { RevokeOperator } from "./identity/operator/commands.ts";
+import { AdvanceRotation } from "./identity/rotation/commands.ts";
 
 export const guards: readonly Guard[] = [
   // Is it within the caller's applications? This is first, because the later refusals may name what lies outside them.
@@ -46,12 +52,16 @@ export const guards: readonly Guard[] = [
   { check: guardOwners, covers: peoplesCommands, skipsPlanSteps: true },
   { check: guardRestoreFromGit, covers: only(ApplyRestore) },
 
+  // Does somebody's access end with it? These refuse nothing, and only add events.
+  { check: guardHandovers, covers: only(DeployApplication, ApplyRestore) },
+  { check: guardJobProposals, covers: only(SetTrustRule, RemoveTrustRule, RevokeOperator, AdvanceRotation) },
+
   // Is data lost? This is last, so that it sees all events, and a person consents only to a command that nothing else refuses.
   { check: guardData, covers: () => true, skipsPlanSteps: true },
 ];
 
-function only({ type }: { readonly type: string }): Guard["covers"] {
-  return (rule) => rule.type === type;
+function only(...commands: readonly { readonly type: string }[]): Guard["covers"] {
+  return (rule) => commands.some(({ type }) => type === rule.type);
 }
 
 /** The commands that apply a plan are left out, because each of their steps is covered. */

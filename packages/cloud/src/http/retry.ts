@@ -52,9 +52,13 @@ export interface Pacing {
 }
 
 /** Repeats `attempt` while that is allowed and worth it; fails with what it failed with last. */
-export async function withRetries<A>(
+export const withRetries = <A>(pacing: Pacing, idempotent: boolean, signal: AbortSignal, attempt: () => Promise<A>): Promise<A> =>
+  repeatWhile(pacing, (failure) => failure instanceof CloudFailure && isRepeatable(failure.error, idempotent), signal, attempt);
+
+/** The same for a vendor that is no provider of machines, and so has failures of its own. */
+export async function repeatWhile<A>(
   { clock, random, policy }: Pacing,
-  idempotent: boolean,
+  mayRepeat: (failure: unknown) => boolean,
   signal: AbortSignal,
   attempt: () => Promise<A>,
 ): Promise<A> {
@@ -63,15 +67,18 @@ export async function withRetries<A>(
     try {
       return await attempt();
     } catch (failure) {
-      if (!(failure instanceof CloudFailure) || !isRepeatable(failure.error, idempotent) || tried >= policy.triesMax)
-        throw failure;
-      const delayMs = failure.error._tag === "Throttled" && failure.error.retryAfter ? toMillis(failure.error.retryAfter) : 0;
-      const ms = Math.max(delayMs, backOffMs(policy, tried, random));
+      if (!mayRepeat(failure) || tried >= policy.triesMax) throw failure;
+      const ms = Math.max(requestedDelayMs(failure), backOffMs(policy, tried, random));
       if (clock.now() + ms > until) throw failure;
       await clock.sleep(ms, signal);
     }
   }
 }
+
+const requestedDelayMs = (failure: unknown): number =>
+  failure instanceof CloudFailure && failure.error._tag === "Throttled" && failure.error.retryAfter
+    ? toMillis(failure.error.retryAfter)
+    : 0;
 
 /** Seconds or an HTTP date (RFC 9110, 10.2.3) as milliseconds from now, at most an hour; null when it is neither. */
 export function retryAfterMs(header: string | undefined, now: number): number | null {

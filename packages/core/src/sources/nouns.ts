@@ -12,9 +12,10 @@ import { ownershipRules } from "./ownership/decide.ts";
 import { OwnerRemoved, OwnerSet, Ownership, ownershipEvents } from "./ownership/events.ts";
 import { ownerRoutes } from "./ownership/routes.ts";
 import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/state.ts";
+import { backupKey } from "./backup-key/backup-key.ts";
 
-/** Its nouns are made in registry.ts, because a plan needs the commands of all other domains. */
-export const sourcesDomain: Domain = { nouns: [], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
+/** Its other nouns are made in registry.ts, because a plan needs the commands of all other domains. */
+export const sourcesDomain: Domain = { nouns: [backupKey], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
 
 const backup: BackupCodec<OwnershipRow> = {
   folder: "owners",

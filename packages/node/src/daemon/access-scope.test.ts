@@ -1,7 +1,7 @@
 /** Somebody with access to the application shop asks a real member, which runs in this process, for everything. */
 import { hash, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
 import { parseNodeFile } from "@aether/core/internal/config/node-file";
@@ -9,7 +9,14 @@ import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { fillPath, type RoutePolicy } from "@aether/core/internal/kernel/route";
 import { registry } from "@aether/core/internal/registry";
 import { commandDecisions } from "@aether/core/internal/sources/scope/command-decisions";
-import { blueprint, ci, ciScope, secretKeys, volumeKeys } from "@aether/core/internal/sources/scope/testing/scope-bench";
+import {
+  blueprint,
+  ci,
+  ciScope,
+  secretKeys,
+  volumeKeys,
+  backupKeys,
+} from "@aether/core/internal/sources/scope/testing/scope-bench";
 import { objectsIn } from "@aether/core/internal/sources/testing/files";
 import { operator, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { makeKeyPair } from "../agent/link/keys.ts";
@@ -23,6 +30,10 @@ import { eventually, makeClusterHarness, type ClusterHarness } from "../testing/
 import { makeTestClient, type TestClient } from "../testing/test-client.ts";
 import { prepareAetherd } from "./aetherd-process.ts";
 import { serveRoutes } from "./listen.ts";
+import { ArtifactFolder, NoRoom } from "../agent/workloads/artifacts/folder.ts";
+import { secretRoutes } from "@aether/core/internal/workloads/secret/routes";
+import { TenantShares } from "../base/http/tenant-shares.ts";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 
 const isForPeople = ({ roles }: { readonly roles: readonly string[] }): boolean => roles.some(isPersonRole);
 const peoplesRoutes = allRoutes.filter(isForPeople);
@@ -239,6 +250,42 @@ describe("a member", { timeout: 240_000 }, () => {
     expect([await upload(scoped, "shop"), await upload(scoped, "blog", proof), await upload(scoped, "shop", proof)]).toEqual([
       403, 403, 200,
     ]);
+  });
+
+  it("takes an upload only while twice the disk's reserve is free", async () => {
+    const expectRoom = vi.spyOn(ArtifactFolder.prototype, "expectRoom");
+    onTestFinished(() => expectRoom.mockRestore());
+    expectRoom.mockImplementation(async (_bytes, reserves = 1) =>
+      reserves > 1 ? Promise.reject(new NoRoom("no room")) : undefined,
+    );
+    const path = `/v1/artifacts/sha256:${hash("sha256", "large")}/bytes?offset=0&bytes=5`;
+    expect([await scoped.any("PUT", path, "large"), await admin.any("PUT", path, "large")]).toMatchObject([
+      { status: 413 },
+      { status: 200 },
+    ]);
+  });
+
+  it("compares any number of values for who can read a secret, and none for a backup's key", async () => {
+    const compare = (client: TestClient, name: string, value: string) =>
+      client.any(
+        "POST",
+        fillPath(secretRoutes.routes.offer.path, () => name),
+        { base64: btoa(value), dryRun: true },
+      );
+    for (let count = 0; count < 12; count++) await compare(scoped, "shop/key", String(count));
+    expect((await compare(admin, "shop/key", "value")).body).toMatchObject({ answer: { outcome: "unchanged" } });
+    const objects = objectsIn(blueprint("blog", backupKeys("shop/restic")), new RulesBench().world, operator);
+    await must("PUT", "/v1/objects", { objects, revision: "new" });
+    await expect.poll(() => read(admin, "/v1/events"), { timeout: 60_000, interval: 500 }).toContain("BackupKeyRecorded");
+    expect(await compare(scoped, "shop/restic", "value")).toMatchObject({ status: 403 });
+  });
+
+  it("gives no feed, stream or tunnel to a grant that has 128", async () => {
+    const count = vi.spyOn(TenantShares.prototype, "count").mockReturnValue(128);
+    onTestFinished(() => count.mockRestore());
+    expect(await scoped.any("GET", "/v1/app-services")).toMatchObject({ status: 200 });
+    expect(await scoped.any("GET", "/v1/events?follow=true")).toMatchObject({ status: 429 });
+    expect([await upgrade("/v1/workloads/shop-web/logs"), await upgrade(apiPaths.dashboard.tunnel)]).toEqual([429, 429]);
   });
 
   it("issues a certificate whose role earlier releases refuse, also when it is renewed", async () => {

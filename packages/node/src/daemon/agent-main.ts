@@ -9,6 +9,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { relayFlag } from "../agent/delivery/addresses/table.ts";
+import { hashesFlag } from "../agent/delivery/ingress/guard.ts";
 import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault, type AgentHost } from "../agent/host.ts";
@@ -96,6 +97,8 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
     // The agent starts its helpers as this same program: the ingress proxy, the relay, the DNS proxy, and the stand-in resolver.
+    else if (args[0] === proxyFlag && args[1] === hashesFlag)
+      await (await import("../agent/delivery/ingress/haproxy/hash-socket.ts")).serveHashSocket();
     else if (args[0] === proxyFlag) await (await import("../agent/delivery/ingress/builtin/server.ts")).serveBuiltinProxy();
     else if (args[0] === relayFlag) await (await import("../agent/delivery/addresses/relay/relay.ts")).serveRelay();
     else if (args[0] === dnsProxyFlag) await (await import("../agent/delivery/dns/proxy/server.ts")).serveDnsProxy();

@@ -15,7 +15,7 @@ import { handle, type Handler } from "../cluster/server/handler.ts";
 import { askForBids } from "../workloads/scheduler/ask-for-bids.ts";
 import { backupPolicyOf } from "@aether/core/internal/workloads/spec/default-backup";
 import { operatorRoutes } from "@aether/core/internal/identity/operator/routes";
-import { listReach } from "@aether/core/internal/sources/scope/reach";
+import { listReach, warnOfLeftovers } from "@aether/core/internal/sources/scope/reach";
 import { warnOfNetwork } from "@aether/core/internal/sources/scope/network";
 
 export type PlanParts = WorldParts & AgentParts;
@@ -23,9 +23,12 @@ export type PlanParts = WorldParts & AgentParts;
 export const scopeReachHandler: Handler<OperationDeps> = handle(operatorRoutes.routes.reach, async (d, { query }) => {
   const at = await readPoint(d, "linearizable");
   const scope = { applications: query.applications.split(",") };
-  return typeof at === "number"
-    ? { applications: listReach(registry, d.store.world, scope), warnings: warnOfNetwork(d.store.world) }
-    : at;
+  if (typeof at !== "number") return at;
+  const { world } = d.store;
+  return {
+    applications: listReach(registry, world, scope),
+    warnings: [...warnOfLeftovers(registry, world, scope), ...warnOfNetwork(world)],
+  };
 });
 
 export const planHandlers: readonly Handler<PlanParts>[] = [

@@ -80,6 +80,10 @@ const descriptions: Readonly<Record<string, Describe>> = {
     what: `chassis ${id}; its settings are in chassis/ of the backup`,
     command: `${commandLine("chassis set", id)} --help`,
   }),
+  "trust-rule": (id) => ({
+    what: `the pipeline of trust rule ${id} needs the new addresses, and its rule may be suspended`,
+    command: "aether operator trust list",
+  }),
   "metrics-export": () => ({ what: "the export of metrics", command: "aether cluster otlp set URL" }),
 };
 
@@ -87,7 +91,6 @@ const descriptions: Readonly<Record<string, Describe>> = {
 const neverBackedUp: readonly LooseEnd[] = [
   { what: "all people but you", command: "aether operator add NAME" },
   { what: "the login provider, if there was one", command: "aether operator oidc set --help" },
-  { what: "the trust rules of pipelines, if there were any", command: "aether operator trust set --help" },
   { what: "join tokens, if there were any", command: "aether agent token create" },
 ];
 

@@ -39,6 +39,7 @@ import { findLivingMembers, isResumable, refuseLivingCluster, setOldFolderAside 
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { checkRemote, fetchNewest, firstSeenFile, ignoreLaterBackups, keepFirstSeen, type Origin } from "./unreached-cluster.ts";
+import { resumeRestoredRules } from "./trust-rules.ts";
 
 /** New hosts have yet to fetch every image. */
 const servingMs = 600_000;
@@ -137,6 +138,8 @@ async function restoreApplications(session: Session, { journal }: Steps, origin:
   const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
   const remote = await checkRemote(session, origin, journal.fromBackup?.commit);
   await resumeReceivers(api);
+  // A chosen backup may have a rule that was removed since.
+  if (call.text("from-backup") === undefined) shell.err(await resumeRestoredRules(api));
   shell.err(await askForSuspendedSources(api));
   // While something is missing, the old cluster's last commit stays the newest, so that another attempt begins from it too.
   const isPushed = remote === "checked" && notBack.length === 0 && down.length === 0 && (await continueBackups(session));

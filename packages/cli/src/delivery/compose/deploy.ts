@@ -18,7 +18,7 @@ import { readImages, unreadImages } from "./images.ts";
 import { warnOfNew } from "./known-warnings.ts";
 import { findingText, locateBlueprint, nameFiles, orRefuse, readInput } from "./load.ts";
 
-export interface ComposeBlueprint extends Blueprint {
+export interface ComposeBlueprint extends Blueprint, Pick<ComposeInput["project"], "firstUnset"> {
   /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
   readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
   /** Asks before a bound folder with files starts empty. Call it after `forCluster`. */
@@ -76,6 +76,7 @@ export function prepareProject(
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
+    firstUnset: input.project.firstUnset,
     storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
     confirmEmptyStart: async (isAgreed = false) =>
       isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell, isAgreed),

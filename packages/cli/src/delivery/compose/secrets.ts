@@ -66,7 +66,7 @@ function describeOutcome({ name, outcome }: StoredSecret, database: string | und
   if (outcome === "created") return [`the secret ${name} ${dryRun ? "would be" : "is"} set`];
   if (outcome === "kept")
     return [
-      `warning: the project ${dryRun ? "may have" : "has"} another value for the secret ${name}, which keeps its own: ` +
+      `warning: the project has another value for the secret ${name}, which keeps its own: ` +
         "no earlier deployment is known to have set that; " +
         `to follow the project, give it the project's value once: aether secret set ${name} -`,
     ];

@@ -45,6 +45,7 @@ describe("access to one application", { timeout: 400_000 }, () => {
   beforeAll(async () => {
     expectExit(await admin.bootstrap(), 0);
     await admin.succeed("secret", "set", "bank/key", `@${write("key", "1234")}`);
+    await admin.succeed("secret", "set", "shop/old", `@${write("key", "5678")}`);
     await Promise.all(
       [blueprint("shop", "web", "first"), blueprint("bank", "ledger", "balance")].map((file) =>
         admin.succeed("deploy", file, "--wait"),
@@ -57,6 +58,7 @@ describe("access to one application", { timeout: 400_000 }, () => {
     const { stderr } = await admin.succeed("operator", "add", "ci", "--app", "shop", "--app", "shop-pr-*", "--file", file);
     await ci(0, "context", "import", file);
     expect(stderr).toMatch(/shop has access to its nodes.*a process outside a container/);
+    expect(stderr).toContain("includes the unused secrets shop/old");
     expect((await admin.succeed("operator", "list")).stdout).toContain("app:shop");
   });
 
@@ -106,6 +108,29 @@ describe("access to one application", { timeout: 400_000 }, () => {
     expect.soft(await ci(4, "deploy", file, "--detach")).toContain("the node's folder /srv/data");
     writeFileSync(file, compose("data"));
     expect(await ci(0, "deploy", file, "--detach")).toContain("shop-pr-2/site.DB_PASSWORD is set");
+  });
+
+  it("somebody of several teams chooses one with login --app", async () => {
+    const provider = await startProvider({
+      kim: { email: "kim@example.org", email_verified: true, groups: ["bankers", "sellers"] },
+    });
+    onTestFinished(() => provider.close());
+    const settings = `operator oidc set --issuer ${provider.issuer} --client-id aether --ca ${write("provider.pem", provider.ca)}`;
+    const grants = ["--grant", "operator,app:bank=bankers", "--grant", "operator,app:shop=sellers"];
+    const { command } = await admin.json<{ command: string }>(...settings.split(" "), ...grants);
+    const env = { AETHER_HOME: join(admin.folder, "kim") };
+    async function logIn(application: string) {
+      const login = admin.begin([...command.split(" ").slice(1), "--browser", "--app", application], env);
+      await login.sees("https://");
+      await provider.browse(/https:\S+/.exec(login.stderr())?.[0] ?? "", "kim");
+      return login.ended;
+    }
+    expectExit(await logIn("blog"), 4);
+    for (const application of ["shop", "bank"]) {
+      expectExit(await logIn(application), 0);
+      const { stdout } = await admin.begin(["app", "list"], env).ended;
+      expect(new Set(stdout.match(/shop|bank/g))).toEqual(new Set([application]));
+    }
   });
 
   it.skipIf(chromiumPath === undefined)("a group of the single sign-on has it in the dashboard", async () => {

@@ -14,7 +14,7 @@ export async function warnOfReach(
 ): Promise<readonly string[]> {
   const { scope, role } = grant;
   if (scope === undefined) return [];
-  const { applications, warnings: ofNetwork } = await clientOf(api).operators.reach({
+  const { applications, warnings: ofCluster } = await clientOf(api).operators.reach({
     query: { applications: scope.applications.join(",") },
   });
   const missing = scope.applications.filter(
@@ -30,7 +30,7 @@ export async function warnOfReach(
       );
     if (shared.length > 0) warnings.push(`through ${application}, ${holder} can also use ${shared.join("; ")}`);
   }
-  if (role === "operator") warnings.push(...ofNetwork);
+  if (role === "operator") warnings.push(...ofCluster);
   for (const warning of warnings) shell.err(`warning: ${printable(warning)}\n`);
   return warnings;
 }

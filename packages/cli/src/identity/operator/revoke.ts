@@ -5,11 +5,12 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { membersBehind } from "../../base/members/lagging.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
-import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { changeOperators, readLogins, readOperators } from "./record.ts";
+import { warnOfSuspendedRules } from "./suspended-rules.ts";
+import { orNull } from "../../base/placement/read.ts";
 
 /** `aether operator revoke NAME`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = async (call, shell) => {
@@ -37,10 +38,7 @@ export const run: Run = async (call, shell) => {
       shell.err("warning: they may have more tokens; run this again\n");
     const added = await stillAddedBy(name, connection, shell.home);
     if (added.length > 0) shell.err(`note: ${name} has added ${added.join(", ")}, who keep their access until you revoke them\n`);
-    // A rule records no author, so all are named.
-    const { rules = [] } = (await orNull(clientOf(connection.api).trustRules.list())) ?? {};
-    if (rules.length > 0)
-      shell.err(`note: these trust rules stay, whoever has set them: ${rules.map((rule) => rule.name).join(", ")}\n`);
+    await warnOfSuspendedRules(connection.api, shell);
     const cluster = await orNull(clientOf(connection.api).cluster.get());
     if (cluster !== null && isCloud(cluster.provider as Provider))
       shell.err(`note: if they have credentials for ${cluster.provider}, withdraw those too: they lead to the cluster secret\n`);

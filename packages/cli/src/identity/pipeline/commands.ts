@@ -41,6 +41,16 @@ export const trustCommands: readonly CommandSpec[] = [
     load: () => import("./trust.ts").then(({ list }) => ({ run: list })),
   },
   {
+    path: ["operator", "trust", "resume"],
+    summary: "Take a trust rule over, and end its suspension",
+    about: "A rule is suspended when its author is revoked, the cluster secret is rotated, or it comes from a backup.",
+    examples: [{ line: "aether operator trust resume shop", about: "" }],
+    args: [{ name: "name", about: "of the rule" }],
+    flags: [yes],
+    outputs: tableAndJson,
+    load: () => import("./trust.ts").then(({ resume }) => ({ run: resume })),
+  },
+  {
     path: ["operator", "trust", "remove"],
     summary: "Remove a trust rule, and end its logins",
     examples: [{ line: "aether operator trust remove shop", about: "" }],

@@ -1,7 +1,7 @@
-/** `aether operator trust set|list|remove`. */
+/** `aether operator trust set|list|resume|remove`. */
 import { roleText } from "@aether/core/internal/identity/login/group-roles";
 import { audienceOf, lifetimeMsMin, pipelineLifetimeMsMax } from "@aether/core/internal/identity/login/protocol";
-import type { TrustRule } from "@aether/core/internal/identity/pipeline/state";
+import type { TrustRule, TrustRuleRow } from "@aether/core/internal/identity/pipeline/state";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { counted } from "../../base/terminal/counted.ts";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -9,7 +9,7 @@ import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
+import { exit, usage, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -18,6 +18,8 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { loginLine, readAuthorities } from "../login/oidc.ts";
 import { warnOfReach } from "../operator/reach.ts";
 import { readRights } from "../operator/rights-flags.ts";
+import { pinsOf } from "../login/pins.ts";
+import { readCredentials } from "../../base/context/credentials.ts";
 
 const defaultLifetimeMs = 15 * 60_000;
 const branchClaims = new Set(["ref", "ref_path", "ref_protected", "environment", "sub", "workflow_ref"]);
@@ -48,6 +50,26 @@ export const list: Run = (call, shell) =>
       { index, rules, ...login },
       rules.length === 0 ? none : [...rules.map(formatRule), text].join("\n\n"),
     );
+    return exit.done;
+  });
+
+export const resume: Run = (call, shell) =>
+  withTrustRules(call, shell, async (connection) => {
+    const { api } = connection;
+    const { rules } = await clientOf(api).trustRules.list();
+    const found = rules.find((each) => each.name === call.arg("name"));
+    if (found === undefined)
+      throw new Failure(
+        exit.notFound,
+        `there is no trust rule ${printable(call.arg("name"))}`,
+        "see: aether operator trust list",
+      );
+    const { name, author: _author, suspension: _suspension, ...rule } = found;
+    shell.err(`${formatRule(found)}\n`);
+    await confirm(shell, "these jobs will have this access in your name", call.switched("yes"));
+    const { index } = await clientOf(api).trustRules.set(name, once({ body: rule }));
+    const { text, ...login } = await describeLogin(connection, name);
+    printResult(call, shell, { name, index, ...login }, `trust rule ${name} is resumed, and you are its author\n${text}`);
     return exit.done;
   });
 
@@ -89,17 +111,22 @@ function parseClaim(text: string): TrustRule["claims"][number] {
   throw usage(`--claim ${JSON.stringify(text)} is not NAME=VALUE`, "for example --claim ref=refs/heads/main");
 }
 
-const formatRule = (rule: TrustRule & { readonly name: string }): string =>
+const formatRule = (rule: TrustRule & Omit<TrustRuleRow, "rule"> & { readonly name: string }): string =>
   [
     rule.name,
     `  issuer   ${printable(rule.issuer)}`,
     ...rule.claims.map(({ name, value }) => `  claim    ${printable(name)}=${printable(value)}`),
     `  access   ${roleText(rule)}, for ${humanDuration(rule.lifetimeMs)}`,
+    `  set by   ${printable(rule.author)}`,
+    ...(rule.suspension === undefined
+      ? []
+      : [`  suspended, because ${printable(rule.suspension)}: aether operator trust resume ${rule.name}`]),
   ].join("\n");
 
 async function describeLogin(connection: Connection, rule: string) {
   const command = `${await loginLine(connection)} --ci --rule ${rule}`;
-  const audience = audienceOf(connection.context.cluster.id);
+  const [pin = ""] = pinsOf((await readCredentials(connection.context)).ca);
+  const audience = audienceOf(pin);
   const text =
     `jobs log in with this line, which holds no secret:\n\n  ${command}\n\n` +
     `at GitLab, the job needs the ID token AETHER_ID_TOKEN with the audience ${audience}`;

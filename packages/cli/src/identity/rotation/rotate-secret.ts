@@ -39,6 +39,7 @@ import { findNewSecret, prepareSecret, readGivenSecret, settleSecret } from "./n
 import { readRotation } from "./read.ts";
 import { lossText, progressText, statusText } from "./text.ts";
 import { renewHostKeys } from "./renew-host-keys.ts";
+import { warnOfSuspendedRules } from "../operator/suspended-rules.ts";
 
 const modeFlags = ["status", "resume", "finish", "abort"] as const;
 
@@ -236,6 +237,7 @@ async function show({ call, shell, connection, givenSecret }: Rotating, rotation
   const settled = rotation?.phase === "done" ? await settleSecret(shell.home, connection.context.cluster.name, rotation) : null;
   if (rotation?.phase === "done" && !call.switched("status"))
     await renewHostKeys(shell, connection.context.cluster.name, rotation.next.pin, givenSecret);
+  if (rotation?.phase === "done") await warnOfSuspendedRules(connection.api, shell);
   const notes = (settled?.notes ?? []).map((note) => `note: ${note}`);
   printResult(call, shell, { rotation, secretFile: settled?.file ?? null }, [statusText(rotation), ...notes].join("\n"));
   return exit.done;

@@ -5,10 +5,11 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readAllFiles } from "../files.ts";
 import { hasUploads } from "../pin.ts";
-import { makePlan } from "../plan.ts";
+import { makePlan, type MadePlan } from "../plan.ts";
 import { requireFreePorts } from "../plan-checks.ts";
 import { submitProposal, withProposals } from "./requests.ts";
 import { formatSubmission } from "./text.ts";
+import { printable } from "../../base/terminal/printable.ts";
 
 const uploadHint = "a proposal uploads nothing; name an image, or an artifact that the cluster has: aether artifact list";
 
@@ -17,17 +18,8 @@ export const run: Run = async (call, shell) => {
   if (files.clusters.length > 0) throw usage("a cluster's own file cannot be proposed", "name the other files");
   return withProposals(call, shell, async (connection) => {
     const made = await makePlan(files, { connection, call, shell });
-    const { request, plan, projects, changedSecrets } = made;
-    requireFreePorts(made);
-    if (changedSecrets.length > 0)
-      throw usage(
-        `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
-        "set it first: aether secret set NAME -",
-      );
-    // The approver does not see the warning, and an empty password may open a database to all.
-    const unset = projects.flatMap(({ warnings }) => warnings).find((text) => text.includes("uses a variable that is not set"));
-    if (unset !== undefined) throw usage(unset, "for a password, any value will do: the cluster keeps its secret");
-    for (const project of projects) await project.confirmEmptyStart(call.switched("yes"));
+    const { request, plan, projects } = made;
+    await requireProposable(made, call.switched("yes"));
     if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
     const explainUpload = (error: unknown): never => {
       const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);
@@ -39,3 +31,22 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   });
 };
+
+/** What only the author's computer knows of the Compose projects, and so no approval could check. */
+export async function requireProposable(made: MadePlan, isAgreed: boolean): Promise<void> {
+  const { projects, changedSecrets } = made;
+  requireFreePorts(made);
+  if (changedSecrets.length > 0)
+    throw usage(
+      `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
+      "set it first: aether secret set NAME -",
+    );
+  // The approver does not see the warning, and an empty password may open a database to all.
+  const [unset] = projects.flatMap(({ firstUnset }) => firstUnset ?? []);
+  if (unset !== undefined)
+    throw usage(
+      `${printable(unset)} uses a variable that is not set`,
+      "for a password, any value will do: the cluster keeps its secret",
+    );
+  for (const project of projects) await project.confirmEmptyStart(isAgreed);
+}

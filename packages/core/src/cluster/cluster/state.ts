@@ -60,6 +60,8 @@ export interface ClusterRow {
   readonly level6Index?: number;
   /** Index of the entry that raised it above level 6. There from level 8 on, where git sources may need it. */
   readonly dataProtectionIndex?: number;
+  /** Index of the entry that raised it to level 8; not there in a cluster that began with that. */
+  readonly accessScopesIndex?: number;
   /** The next member number to mint. Numbers only grow. */
   readonly nextMember: number;
   readonly state: "forming" | "ready";
@@ -164,6 +166,8 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
         featureLevel: event.level,
         ...(!levelSupports(row.featureLevel, "tenantIsolation") &&
           levelSupports(event.level, "tenantIsolation") && { level6Index: context.index }),
+        ...(!levelSupports(row.featureLevel, "accessScopes") &&
+          levelSupports(event.level, "accessScopes") && { accessScopesIndex: context.index }),
         ...(levelSupports(row.featureLevel, "gitSources") &&
           !levelSupports(row.featureLevel, "dataProtection") &&
           levelSupports(event.level, "pruneServing") && { dataProtectionIndex: context.index }),

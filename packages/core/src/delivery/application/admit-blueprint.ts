@@ -18,7 +18,7 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
-const clusterServicesMax = 1_000;
+export const clusterServicesMax = 1_000;
 const tenantServicesMax = 100;
 /** A blueprint's events must fit one entry. */
 const blueprintBytesMax = 512 * 1024;

@@ -18,6 +18,8 @@ import { signatureFault } from "../signature/trust.ts";
 import { guardAdminActs } from "./guard.ts";
 import { findOpenings, memberAccessRefusal } from "./openings.ts";
 import { operators } from "../operator/state.ts";
+import { sampleRule } from "../pipeline/testing/samples.ts";
+import { sealedSample } from "../../workloads/secret/testing/samples.ts";
 
 const ada = makeKey("ada");
 const eve = makeKey("eve");
@@ -73,6 +75,7 @@ describe("with signers only an admin may", () => {
     { type: "ForgetSubject", id },
     { type: "StartRotation", id: "current", previous: ca("1"), previousKeyId: "c".repeat(16), next: ca("2"), overlapMs: 60_000 },
     label("n1"),
+    { type: "SetTrustRule", id: "shop", rule: sampleRule },
     { type: "SetFenceLevels", id: "a1", levels: [redfish] },
   ])("$type", (command) => {
     const bench = cluster();
@@ -225,4 +228,31 @@ it("installs no NixOS before its flake names a commit, and that is signed", () =
   const digest = digestOf(`{"attribute":"box","driver":"nixos","flake":"${flake}"}`);
   bench.do(sign(ada, { namespace: "aether-system", digest, version: "2026-01-01T00:00:00Z" }));
   expect(box.order).toMatchObject({ order: "plan" });
+});
+
+describe("an offer for a secret of the members", () => {
+  const offer = (letter: string, dryRun = false) => ({
+    type: "OfferSecret",
+    id: "bmc/rack",
+    sealed: sealedSample(letter),
+    dryRun,
+  });
+  const unwritten = (outcome: string) => ({ events: [], answer: { outcome } });
+
+  it.each([
+    [true, operator],
+    [false, oncall],
+  ])("is compared for somebody who can reach a member's machine (signers: %s)", (hasSigners, actor) => {
+    const bench = cluster(hasSigners);
+    expect(bench.try(offer("A"), actor)).toMatchObject({ answer: { outcome: "created" } });
+    expect(bench.try(offer("A", true), actor)).toMatchObject(unwritten("unchanged"));
+  });
+
+  it("is taken from anybody else, with the same answer for a right and a wrong value", () => {
+    const bench = cluster();
+    expect(bench.outcome(offer("A"), oncall)).toEqual(["SecretSet", "SecretOffered"]);
+    for (const letter of ["A", "B"]) expect(bench.try(offer(letter, true), oncall)).toMatchObject(unwritten("changed"));
+    bench.try({ type: "SetSecret", id: "bmc/rack", sealed: sealedSample("H") });
+    for (const letter of ["A", "G", "H"]) expect(bench.try(offer(letter), oncall)).toMatchObject(unwritten("kept"));
+  });
 });

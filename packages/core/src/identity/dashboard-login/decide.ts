@@ -2,18 +2,18 @@
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { loginIdOf } from "../../kernel/person.ts";
-import { tenantOf } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { LoginsEnded } from "../login/events.ts";
-import { logins } from "../login/state.ts";
+import { logins, trustRuleOf } from "../login/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { CreateDashboardLink, EndDashboardSession, ExpireDashboardSession, OpenDashboardSession } from "./commands.ts";
 import { DashboardLinkCreated, DashboardSessionEnded, DashboardSessionOpened } from "./events.ts";
 import { linkMs } from "./protocol.ts";
 import { dashboards, isValid, type DashboardRow } from "./state.ts";
+import { shareKeyOf } from "../scope/rights.ts";
 
 const rowsMax = 5_000;
-/** The rest is kept for the people of the whole cluster, so that tenants cannot lock them out. */
+/** The rest is kept for the people of the whole cluster, so that tenants, scopes and jobs cannot lock them out. */
 const rowsForTenantsMax = 4_500;
 const ofPersonMax = 20;
 
@@ -27,13 +27,11 @@ export const dashboardRules = [
   CreateDashboardLink.decidedBy((world, { id, name, role, issue, notAfter, ttlMs, direct, hash, ownLogin }, { at }) => {
     if (world.get(dashboards, id) !== undefined) return reject("conflict", `the id ${id} is taken`, "try again");
     // At a person's limit, their oldest unused link is displaced; without one, their oldest session.
-    const own = world
-      .by(dashboards, "name", name)
-      .toSorted(
-        ({ row: a }, { row: b }) => Number(a.state === "session") - Number(b.state === "session") || a.created - b.created,
-      );
+    const own = listOwnRows(world, name).toSorted(
+      ({ row: a }, { row: b }) => Number(a.state === "session") - Number(b.state === "session") || a.created - b.created,
+    );
     const displaced = own.length < ofPersonMax ? [] : own.slice(0, 1);
-    const max = tenantOf({ name }) === undefined ? rowsMax : rowsForTenantsMax;
+    const max = shareKeyOf(world, { name, role }) === undefined ? rowsMax : rowsForTenantsMax;
     if (world.count(dashboards) - displaced.length >= max)
       return reject("too_many", `the dashboard has ${max} links and sessions`, "end some: aether dashboard session list");
     const until = Math.min(at + linkMs, notAfter);
@@ -71,6 +69,13 @@ export const dashboardRules = [
     };
   }),
 ];
+
+/** The jobs of a trust rule count as one person. */
+function listOwnRows(world: World, name: string): readonly Stored<DashboardRow>[] {
+  const rule = trustRuleOf(world, name);
+  if (rule === undefined) return world.by(dashboards, "name", name);
+  return [...world.all(dashboards)].filter(({ row }) => trustRuleOf(world, row.name) === rule);
+}
 
 /** A login that was made for the session ends too: it would count among the few that an account may have. */
 function endSession(world: World, { id, row }: Stored<DashboardRow>, why: "signed-out" | "revoked" | "displaced"): DomainEvent[] {

@@ -10,8 +10,11 @@ export const lifetimeMsMax = 12 * 3_600_000;
 
 export const pipelineLifetimeMsMax = 3_600_000;
 
-/** The audience of a CI job's token. */
-export const audienceOf = (clusterId: string): string => `aether:${clusterId}`;
+/** Of a trust rule that admitted jobs when its backup was made. */
+export const restoredSuspension = "it comes from a backup";
+
+/** The audience of a CI job's token. It has the pin of the CA, which stays through a recovery or a rebuild, as the cluster's id does not. */
+export const audienceOf = (pin: string): string => `aether:${pin}`;
 /**
  * The audience for a job that can choose it. The token is then useless without the job's key, and differs from those of parallel jobs,
  * which Forgejo would make equal. `keyDigest` is the SHA-256 of the request's `publicKey`.

@@ -43,8 +43,11 @@ export const logins: Table<LoginRow, "trustRule"> = {
   indexes: { trustRule: ({ pipeline }) => (pipeline === undefined ? [] : [pipeline.rule, anyTrustRule]) },
 };
 
-export const isPipeline = (world: World, name: string): boolean =>
-  world.get(logins, loginIdOf(name) ?? "")?.row.pipeline !== undefined;
+/** The rule by which a job has logged in. Undefined for any other name. */
+export const trustRuleOf = (world: World, name: string): string | undefined =>
+  world.get(logins, loginIdOf(name) ?? "")?.row.pipeline?.rule;
+
+export const isPipeline = (world: World, name: string): boolean => trustRuleOf(world, name) !== undefined;
 
 export function evolveLogin(row: LoginRow | undefined, event: LoginEvent, { at }: EventContext): LoginRow | undefined {
   switch (event.type) {

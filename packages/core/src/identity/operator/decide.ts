@@ -19,6 +19,7 @@ import { revokeTokensMadeBy } from "./tokens.ts";
 import { accessRefusal, allOperators, operatorOf, actorRefusal, isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
 import { hasRights, pickRights } from "../scope/patterns.ts";
 import { rightsRefusal } from "../scope/rights.ts";
+import { suspendTrustRules } from "./trust-rules.ts";
 
 export { operatorsMax };
 
@@ -82,7 +83,8 @@ export function decideRevoke(
   // The tokens that this person has made are revoked too, even if the person was revoked before.
   const { events, answer } = revokeTokensMadeBy(world, [id], context.at);
   const revoked = row.revoked === null ? [OperatorRevoked.of(id, { reason })] : [];
-  return actorRefusal(world, context) ?? { events: [...revoked, ...events], ...(events.length > 0 && { answer }) };
+  const suspended = suspendTrustRules(world, { reason: `its author ${id} was revoked`, author: id, at: context.at });
+  return actorRefusal(world, context) ?? { events: [...revoked, ...events, ...suspended], ...(events.length > 0 && { answer }) };
 }
 
 /** Nobody demotes their own name, so that an admin is always left. */

@@ -1,12 +1,19 @@
 import { hash } from "node:crypto";
 import { expect, it } from "vitest";
-import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { memberOf, readyCluster, RulesBench, initialise } from "../../testing/rules-bench.ts";
 import { isPipeline, logins } from "../login/state.ts";
 import { sampleProvider } from "../login/testing/samples.ts";
 import { loginRefusal } from "../login/view.ts";
-import { scopeOf } from "../scope/rights.ts";
+import { scopeOf, shareKeyOf } from "../scope/rights.ts";
 import { dailyLoginsMax } from "./decide.ts";
 import { sampleRule as rule } from "./testing/samples.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { trustRules } from "./state.ts";
+import { registry } from "../../registry.ts";
+import { planRestore } from "../../cluster/backup-format/plan.ts";
+import { chooseForNewCluster } from "../../cluster/backup-format/node-things.ts";
+import { CreateDashboardLink } from "../dashboard-login/commands.ts";
+import { dashboards } from "../dashboard-login/state.ts";
 
 const job = {
   repository: "acme/shop",
@@ -73,4 +80,56 @@ it("a flood of jobs closes only their own rule", () => {
   expect(logIn(bench, "last")).toBe("too_many");
   logIn(bench, "last", "other");
   expect(bench.world.count(logins)).toBe(dailyLoginsMax + 1);
+});
+
+function addOperator(bench: RulesBench, name: string): Identity {
+  bench.try({ type: "AddOperator", id: name, role: "operator" });
+  return { name, role: "operator" };
+}
+
+it("a rule is suspended with its author, until another operator sets it", () => {
+  const { bench, isValid } = loggedIn();
+  bench.try(set({}, "other"));
+  bench.try(set(), addOperator(bench, "ada"));
+  expect(isValid(), "a new author ends no login").toBe(true);
+  expect(bench.outcome({ type: "RevokeOperator", id: "ada" })).toEqual(["OperatorRevoked", "TrustRuleSuspended", "LoginsEnded"]);
+  expect([isValid(), logIn(bench, "second"), logIn(bench, "third", "other")]).toEqual([false, "unauthenticated", ["LoggedIn"]]);
+  bench.try(set());
+  expect([isValid(), logIn(bench, "second")]).toEqual([false, ["LoggedIn"]]);
+});
+
+it("a backup brings rules into a new cluster, suspended, and none back into a running one", () => {
+  const { bench } = loggedIn();
+  bench.try(set({}, "other"), addOperator(bench, "ada"));
+  bench.try({ type: "RevokeOperator", id: "ada" });
+  const things = Array.from(bench.world.all(trustRules), ({ id, row }) => ({ noun: trustRules.name, id, wanted: row }));
+  const planFor = ({ world }: RulesBench) =>
+    planRestore(registry, world, chooseForNewCluster(registry, things), (noun) => noun === trustRules.name);
+
+  const rebuilt = new RulesBench();
+  rebuilt.try(initialise(1));
+  rebuilt.world.apply(planFor(rebuilt).things.flatMap(({ events }) => events));
+  expect(["shop", "other"].map((id) => rebuilt.world.get(trustRules, id)?.row)).toMatchObject([
+    { rule, suspension: "it comes from a backup" },
+    { suspension: "its author ada was revoked" },
+  ]);
+  const again = registry.noun(trustRules.name)?.backup?.restore("shop", undefined, rebuilt.world.get(trustRules, "shop")?.row);
+  expect(again).toMatchObject([{}, { reason: "it was not resumed after an earlier restore" }]);
+
+  bench.try({ type: "RemoveTrustRule", id: "shop" });
+  bench.try(set({}, "newer"));
+  expect(planFor(bench)).toMatchObject({ things: [], kept: [{ id: "shop" }] });
+});
+
+it("the jobs of a rule have one share of a member's feeds, and the dashboard's links of one person", () => {
+  const { bench } = loggedIn();
+  for (let count = 0; count < 25; count++) logIn(bench, String(count));
+  const jobs = [...bench.world.all(logins)].flatMap(({ row }) => row.sessions);
+  expect(new Set(jobs.map((each) => shareKeyOf(bench.world, each)))).toEqual(new Set(["~rule:shop"]));
+  for (const { name, role, issue, until } of jobs) {
+    const digest = hash("sha256", name);
+    const link = { name, role, issue, notAfter: until, ttlMs: 3_600_000, direct: false, hash: digest };
+    bench.try(CreateDashboardLink.of(digest.slice(0, 12), link), memberOf("n1"));
+  }
+  expect(bench.world.count(dashboards)).toBe(20);
 });

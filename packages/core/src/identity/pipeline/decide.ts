@@ -9,10 +9,9 @@ import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { loginName } from "../../kernel/person.ts";
-import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { forgottenIssuesMax } from "../login/decide.ts";
-import { LoggedIn, LoginsEnded, type PipelineJob } from "../login/events.ts";
+import { LoggedIn, type PipelineJob } from "../login/events.ts";
 import { logins, type LoginRow } from "../login/state.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
 import { pickRights } from "../scope/patterns.ts";
@@ -21,6 +20,8 @@ import { validateClaims } from "./claims.ts";
 import { RecordPipelineLogin, RemoveTrustRule, SetTrustRule } from "./commands.ts";
 import { TrustRuleRemoved, TrustRuleSet } from "./events.ts";
 import { trustRules, type TrustRule } from "./state.ts";
+import { endLogins } from "../operator/trust-rules.ts";
+import { suspensionRefusal } from "../login/view.ts";
 
 const rulesMax = 100;
 /** For each rule, so that a flood of previews keeps out neither a release nor a person. */
@@ -40,18 +41,23 @@ export const pipelineRules = [
       validateRule(world, rule);
     if (refusal !== null) return refusal;
     const before = world.get(trustRules, id)?.row;
-    if (isSameJson(before, rule)) return { events: [], answer: { ended: 0 } };
+    const set = TrustRuleSet.of(id, { rule, author: context.actor.name });
+    // Another operator takes a rule over by setting it as it is, and its jobs go on.
+    if (before?.suspension === undefined && isSameJson(before?.rule, rule))
+      return { events: before?.author === set.author ? [] : [set], answer: { ended: 0 } };
     if (before === undefined && world.count(trustRules) >= rulesMax)
       return reject("too_many", `the cluster has ${rulesMax} trust rules`, "remove one: aether operator trust remove NAME");
-    return withEndedLogins(world, TrustRuleSet.of(id, { rule }), context.at);
+    return withEndedLogins(world, set, context.at);
   }),
   RemoveTrustRule.decidedBy((world, { id }, context) => {
     if (world.get(trustRules, id) === undefined) return noTrustRule(id);
     return actorRefusal(world, context) ?? withEndedLogins(world, TrustRuleRemoved.of(id, {}), context.at);
   }),
   RecordPipelineLogin.decidedBy((world, { id: ruleName, rule, tokenDigest, job, from }, { at }): Decision => {
-    if (!isSameJson(world.get(trustRules, ruleName)?.row, rule))
+    if (!isSameJson(world.get(trustRules, ruleName)?.row.rule, rule))
       return reject("conflict", `the trust rule ${ruleName} changed during the login`, "run the job again");
+    const suspended = suspensionRefusal(world, ruleName);
+    if (suspended !== null) return suspended;
     const id = tokenDigest.slice(0, 10);
     const earlier = world.get(logins, id)?.row;
     if (earlier !== undefined) return repeatLogin(earlier, ruleName, job, at);
@@ -85,11 +91,7 @@ function validateRule(world: World, rule: TrustRule): Rejection | null {
 }
 
 function withEndedLogins(world: World, change: DomainEvent, at: number): Decision {
-  const ended = world
-    .by(logins, "trustRule", change.id)
-    .filter(({ row }) => row.sessions.some(({ until }) => at < until))
-    .toSorted((a, b) => byText(a.id, b.id))
-    .map(({ id, row }) => LoginsEnded.of(id, { issues: [row.issue], reason: "its trust rule was changed or removed" }));
+  const ended = endLogins(world, change.id, at);
   return { events: [change, ...ended], answer: { ended: ended.length } };
 }
 

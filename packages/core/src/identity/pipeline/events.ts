@@ -2,10 +2,12 @@
 import { defineEvent } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { TrustRule } from "./state.ts";
+import { Line } from "../login/provider.ts";
 
 const first = { v: 1, level: levelFor("trustRules") } as const;
 
-export const TrustRuleSet = defineEvent({ ...first, type: "TrustRuleSet", fields: { rule: TrustRule } });
+export const TrustRuleSet = defineEvent({ ...first, type: "TrustRuleSet", fields: { rule: TrustRule, author: Line } });
+export const TrustRuleSuspended = defineEvent({ ...first, type: "TrustRuleSuspended", fields: { reason: Line } });
 export const TrustRuleRemoved = defineEvent({ ...first, type: "TrustRuleRemoved", fields: {} });
 
-export const trustRuleEvents = [TrustRuleSet, TrustRuleRemoved];
+export const trustRuleEvents = [TrustRuleSet, TrustRuleSuspended, TrustRuleRemoved];

@@ -4,7 +4,7 @@ import { consistency, Count, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import { RemoveTrustRule, SetTrustRule } from "./commands.ts";
-import { TrustRule, trustRules } from "./state.ts";
+import { TrustRule, trustRules, TrustRuleRow } from "./state.ts";
 
 export const trustRuleRoutes = routeGroup("trustRules", "Which jobs of a CI system may log in.", {
   list: route({
@@ -13,10 +13,22 @@ export const trustRuleRoutes = routeGroup("trustRules", "Which jobs of a CI syst
     roles: readers,
     summary: "The trust rules",
     query: consistency,
-    success: Schema.Struct({ index: Count, rules: Schema.Array(Schema.Struct({ name: Schema.String, ...TrustRule.fields })) }),
+    success: Schema.Struct({
+      index: Count,
+      rules: Schema.Array(
+        Schema.Struct({
+          name: Schema.String,
+          ...TrustRule.fields,
+          author: TrustRuleRow.fields.author,
+          suspension: TrustRuleRow.fields.suspension,
+        }),
+      ),
+    }),
     read: (world, { index }) => ({
       index,
-      rules: [...world.all(trustRules)].map(({ id, row }) => ({ name: id, ...row })).toSorted((a, b) => byText(a.name, b.name)),
+      rules: [...world.all(trustRules)]
+        .map(({ id, row: { rule, ...rest } }) => ({ name: id, ...rule, ...rest }))
+        .toSorted((a, b) => byText(a.name, b.name)),
     }),
   }),
   set: route({
@@ -24,7 +36,7 @@ export const trustRuleRoutes = routeGroup("trustRules", "Which jobs of a CI syst
     path: "/v1/trust-rules/{name}",
     roles: ["operator"],
     summary: "Set or replace a trust rule",
-    description: "A change ends the rule's logins. `answer` is `{ended}`.",
+    description: "The caller becomes its author, and a suspension ends. A change ends the rule's logins. `answer` is `{ended}`.",
     params: { name: Schema.String },
     payload: TrustRule,
     success: writtenWith({ ended: Schema.Number }),

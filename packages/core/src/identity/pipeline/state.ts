@@ -21,4 +21,13 @@ export const TrustRule = Schema.Struct({
 }).annotate({ identifier: "TrustRule" });
 export type TrustRule = typeof TrustRule.Type;
 
-export const trustRules: Table<TrustRule> = { name: "trust-rule" };
+export const TrustRuleRow = Schema.Struct({
+  rule: TrustRule,
+  /** Who has last set it. */
+  author: Line,
+  /** Why it admits no job until an operator sets it again. */
+  suspension: Schema.optionalKey(Line),
+});
+export type TrustRuleRow = typeof TrustRuleRow.Type;
+
+export const trustRules: Table<TrustRuleRow> = { name: "trust-rule" };

@@ -20,6 +20,8 @@ import { rotationController } from "./controller.ts";
 import { findPendingHolders } from "./holders.ts";
 import { lastRotation, type RotationRow } from "./state.ts";
 import { phaseRoles, phases, rotationTransitions, secretFault } from "./transitions.ts";
+import { sampleRule } from "../pipeline/testing/samples.ts";
+import { suspensionRefusal } from "../login/view.ts";
 
 const ca = (n: number) => ({ pin: String(n).padStart(32, "0"), certificate: `CA ${n}` });
 const keyId = "c".repeat(16);
@@ -82,6 +84,15 @@ describe("a rotation of the cluster secret", () => {
       ["RotationStarted"],
     ]);
     expect(holders()).toEqual(members);
+  });
+
+  it("suspends the trust rules at its end, also one that was set on the way", () => {
+    const { step, bench } = inOverlap();
+    step("person:alice", "person:ops", "agent:a1");
+    expect(step(...members)).toBe("retiring");
+    bench.try({ type: "SetTrustRule", id: "shop", rule: sampleRule });
+    step(...members);
+    expect(suspensionRefusal(bench.world, "shop")?.message).toContain("the cluster secret was rotated");
   });
 
   it("leaves behind people and lost agents when the overlap is over, but never its operator or an agent that is heard", () => {

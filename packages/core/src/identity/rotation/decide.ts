@@ -11,6 +11,7 @@ import * as events from "./events.ts";
 import { awaitsBudget, findPendingHolders, isHeld } from "./holders.ts";
 import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation } from "./state.ts";
 import { rotationTransitions } from "./transitions.ts";
+import { suspendTrustRules } from "../operator/trust-rules.ts";
 
 /** The most people that one entry revokes. */
 const revokedMax = 1_000;
@@ -59,9 +60,16 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
   const ids = holders.flatMap(({ kind, name }) => (kind === "hub" || kind === "sites" ? [] : `${kind}:${name}`));
   const taken =
     phase === "retiring" ? takeBudget(world, { purpose: "rotation", node: null, by: row.by, until: at + retiringMs }) : [];
+  // Until the end, the old secret can set a rule in anybody's name.
+  const suspended = phase === "done" ? suspendTrustRules(world, { reason: "the cluster secret was rotated", at }) : [];
   const leftBehind = { count: ids.length, ids: ids.slice(0, events.namedMax) };
   return {
-    events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) }), ...revoked, ...taken],
+    events: [
+      events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) }),
+      ...revoked,
+      ...taken,
+      ...suspended,
+    ],
   };
 }
 

@@ -7,7 +7,7 @@ import { refuseFeature } from "../../kernel/features.ts";
 import { hasRightsTag, isPersonRole, loginIdOf, type PersonRole } from "../../kernel/person.ts";
 import type { World } from "../../kernel/world.ts";
 import { operatorOf } from "../../cluster/cluster/access.ts";
-import { logins } from "../login/state.ts";
+import { logins, trustRuleOf } from "../login/state.ts";
 import { formatRights, hasRights, pickRights, type AccessScope, type Rights } from "./patterns.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 
@@ -52,8 +52,14 @@ export function rightsRefusal(
 }
 
 /** Under this key a member counts the caller's feeds and searches, so that they cannot crowd out the cluster's own people, who have none. */
-export const shareKeyOf = (world: World, caller: Identity): string | undefined =>
-  scopeOfCaller(world, caller) === undefined ? tenantOf(caller) : `~${caller.name}`;
+export const shareKeyOf = (world: World, caller: Identity): string | undefined => grantKeyOf(world, caller) ?? tenantOf(caller);
+
+/** The key of somebody with a scope, or of a job. Each job has a new name, so the jobs of one trust rule have one key. */
+export function grantKeyOf(world: World, caller: Identity): string | undefined {
+  const rule = trustRuleOf(world, caller.name);
+  if (rule !== undefined) return `~rule:${rule}`;
+  return scopeOfCaller(world, caller) === undefined ? undefined : `~${caller.name}`;
+}
 
 export const outsideScope = ({ applications }: AccessScope, what: string): Rejection =>
   reject(

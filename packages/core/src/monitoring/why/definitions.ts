@@ -15,6 +15,7 @@ import { WorkloadStaged, WorkloadStarted, WorkloadStopped } from "../../workload
 import { changedReleaseKeys, changedSpecKeys, formatKeys } from "../changes/keys.ts";
 import { change, link, restoreCommand, type Explanation, type Inquiry } from "./chain.ts";
 import { workTopic, type EventDefinition, type Logged } from "./history.ts";
+import { historyStartOf } from "../../workloads/tenant/tenant-visibility.ts";
 
 export interface DefinitionChange {
   /** Null if the log that was read does not reach back to it. */
@@ -32,8 +33,8 @@ type Remedy = Pick<Explanation, "undo" | "next">;
 type Definitions = readonly EventDefinition[];
 
 /** The workload's own events. Earlier ones under its name are about another workload, which may have been another tenant's. */
-export const eventsOfWorkload = <D extends Definitions>({ history }: Inquiry, { id, row }: Workload, ...types: D) =>
-  history.of(workTopic(id), ...types).filter(({ index }) => index >= row.created);
+export const eventsOfWorkload = <D extends Definitions>({ world, history }: Inquiry, workload: Workload, ...types: D) =>
+  history.of(workTopic(workload.id), ...types).filter(({ index }) => index >= historyStartOf(world, workload));
 
 export function eventsOfService<D extends Definitions>({ history }: Inquiry, id: string, ...types: D) {
   const [removal] = history.of(workTopic(id), ServiceRemoved);

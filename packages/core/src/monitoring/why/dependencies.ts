@@ -20,6 +20,7 @@ import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { isTenant, type Inquiry } from "./chain.ts";
 import { clusterTopic, nodeTopic, topicOfThing, workTopic } from "./history.ts";
+import { historyStartOf } from "../../workloads/tenant/tenant-visibility.ts";
 
 export interface Tie {
   /** How directly a change there acts on the subject, from 0 to 1. */
@@ -80,8 +81,9 @@ function listTopics(id: string, inquiry: Inquiry): ReadonlyMap<string, number> {
   const isService = world.get(services, id) !== undefined;
   const routing = world.get(routings, id)?.row.routing;
   for (const workload of isService ? world.by(workloads, "service", id) : [world.get(workloads, id) ?? []].flat()) {
-    const { created, spec } = workload.row;
-    topics.set(workTopic(workload.id), created).set(`access/${workload.id}`, created);
+    const { spec } = workload.row;
+    const since = historyStartOf(world, workload);
+    topics.set(workTopic(workload.id), since).set(`access/${workload.id}`, since);
     const paths = [
       secretPathsOf(spec.template, spec.tenant),
       repositorySecretsOf(spec.backup, spec.tenant),
@@ -90,7 +92,7 @@ function listTopics(id: string, inquiry: Inquiry): ReadonlyMap<string, number> {
     for (const path of paths.flat()) topics.set(`secret/${path}`, 0).set(`secret-version/${path}`, 0);
     for (const volume of volumesOfWorkload(world, workload.id))
       if (sees(caller, volume.row.tenant))
-        topics.set(`volume/${volume.id}`, Math.min(created, topics.get(`volume/${volume.id}`) ?? created));
+        topics.set(`volume/${volume.id}`, Math.min(since, topics.get(`volume/${volume.id}`) ?? since));
     const placed = isTenant(inquiry) ? [] : world.by(placements, "workload", workload.id);
     for (const { row } of placed.slice(0, nodesMax)) topics.set(nodeTopic(row.node), 0);
   }

@@ -290,6 +290,9 @@ export function explainLostRoute(host: string, inquiry: Inquiry): Explanation | 
   if (last === undefined || !sees(caller, last.event.release.spec.tenant)) return undefined;
   const { id } = last.event;
   if (world.confinement?.owns(services.name, id) === false) return undefined;
+  // The route may have been that of an earlier holder of the id.
+  if (world.confinement !== undefined && !eventsOfService(inquiry, id, ServiceReleased).some(({ index }) => index === last.index))
+    return undefined;
   const symptom = link(`routing/${id}`, `${host} has no route`);
   const requests = history.of(workTopic(id), DeploymentRequested);
   // A deployment that has failed was never released. Without a release or a removal, the newest deployment is still under way.

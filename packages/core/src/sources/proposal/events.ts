@@ -26,6 +26,8 @@ export const ProposalSubmitted = defineEvent({
     issue: Index,
     /** The author's. A login's own record of it ends before the proposal does. */
     scope: Schema.optionalKey(AccessScope),
+    /** By which the author has logged in, if it is a job. */
+    trustRule: Schema.optionalKey(Schema.String),
     changes: listOf(ProposedChange, proposedChangesMax),
     request: ApplyRequest,
   },

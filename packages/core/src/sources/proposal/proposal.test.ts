@@ -230,6 +230,21 @@ describe("the proposal of a pipeline", () => {
     return { name: (done.answer as Identity).name, role: "viewer" };
   }
 
+  it.for([
+    { type: "RemoveTrustRule", id: "shop" },
+    { type: "RevokeOperator", id: "ada" },
+    SetTrustRule.of("shop", { rule: { ...rule, claims: [{ name: "repository_id", value: "75" }] } }),
+  ])("ends with its rule by $type, also when its login is forgotten", (command) => {
+    const bench = new ProposalBench();
+    const ids = [bench.propose(blueprint("shop"), { as: logIn(bench, 1) }), bench.propose(web(1))];
+    const states = () => ids.map((id) => bench.world.get(proposals, id)?.row.state);
+    bench.apply([LoginsForgotten.of("1".repeat(10), {})]);
+    bench.must(SetTrustRule.of("shop", { rule }), bench.add("ada"));
+    expect(states()).toEqual(["open", "open"]);
+    bench.must(command);
+    expect(states()).toEqual(["rejected", "open"]);
+  });
+
   it.each([
     ["bank/key", /^done/],
     ["shop/key", /^stale.*the secret shop\/key/],

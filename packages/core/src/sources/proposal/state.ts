@@ -10,6 +10,7 @@ interface Submission {
   readonly author: string;
   readonly issue: number;
   readonly scope?: AccessScope;
+  readonly trustRule?: string;
   readonly reason: string;
   readonly createdAt: number;
   readonly expires: number;
@@ -49,7 +50,7 @@ export function evolveProposal(
   };
   switch (event.type) {
     case "ProposalSubmitted": {
-      const { issue, scope, reason, expires, revision, changes, request } = event;
+      const { issue, scope, trustRule, reason, expires, revision, changes, request } = event;
       return {
         state: "open",
         author: actor.name,
@@ -61,6 +62,7 @@ export function evolveProposal(
         changes,
         request,
         ...(scope && { scope }),
+        ...(trustRule !== undefined && { trustRule }),
       };
     }
     case "ProposalApproved":

@@ -9,7 +9,7 @@ import { reject, type DecideContext, type Decision, type Rejection } from "../..
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { isRecord, jsonFault } from "../../kernel/json.ts";
-import { dayMs, loginIdOf } from "../../kernel/person.ts";
+import { dayMs } from "../../kernel/person.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { issueOf } from "../../maintenance/operation/two-people.ts";
@@ -20,7 +20,7 @@ import { objectText, type DeclaredObject, type Named } from "../object/object.ts
 import type { SubmitProposal } from "./commands.ts";
 import { ProposalForgotten, ProposalSubmitted, proposedChangesMax } from "./events.ts";
 import { dueTimeOf, proposals, type ProposalRow } from "./state.ts";
-import { logins } from "../../identity/login/state.ts";
+import { trustRuleOf } from "../../identity/login/state.ts";
 
 export const proposalLimits = {
   /** One of a Friday evening is still there on Monday. */
@@ -68,12 +68,14 @@ export function decideSubmission(
   if (world.get(proposals, id) !== undefined) return reject("conflict", `the id ${id} is taken`, "try again");
   const changes = planned.plan.changes.map(({ kind, name, action }) => ({ kind, name, action }));
   const scope = scopeOf(world, actor.name);
+  const trustRule = trustRuleOf(world, actor.name);
   const submitted = ProposalSubmitted.of(id, {
     reason,
     expires: at + proposalLimits.lifetimeMs,
     revision,
     issue,
     ...(scope && { scope }),
+    ...(trustRule !== undefined && { trustRule }),
     changes,
     request,
   });
@@ -119,17 +121,12 @@ function withoutAnswers(object: DeclaredObject): DeclaredObject {
   return { ...object, spec };
 }
 
-/** Each job of a pipeline has a new name, so the jobs of one trust rule count as one author. */
-function limitKeyOf(world: World, author: string): string {
-  const rule = world.get(logins, loginIdOf(author) ?? "")?.row.pipeline?.rule;
-  return rule === undefined ? author : `rule:${rule}`;
-}
-
 function limitRefusal(world: World, all: readonly Stored<ProposalRow>[], { actor, at }: DecideContext): Rejection | null {
   const { open, openByAuthor, dailyByAuthor } = proposalLimits;
   const isOpen = ({ row }: Stored<ProposalRow>): boolean => row.state === "open";
-  const key = limitKeyOf(world, actor.name);
-  const own = all.filter(({ row }) => limitKeyOf(world, row.author) === key);
+  // Each job of a pipeline has a new name, so the jobs of one trust rule count as one author.
+  const rule = trustRuleOf(world, actor.name);
+  const own = all.filter(({ row }) => (rule === undefined ? row.author === actor.name : row.trustRule === rule));
   const hint = "end some of them first; see: aether proposal list";
   if (own.filter(isOpen).length >= openByAuthor)
     return reject("conflict", `${actor.name} has ${openByAuthor} open proposals already`, hint);

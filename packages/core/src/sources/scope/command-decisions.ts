@@ -57,7 +57,7 @@ const ofSecret: Admit = ({ registry, world, command: { id } }, scope) =>
 
 export const secretRefusal = (scope: AccessScope, path: string): Rejection => ({
   ...outsideScope(scope, `the secret ${path}`),
-  hint: "you may set a secret APPLICATION/NAME, unless a backup or another application uses it",
+  hint: "you may set a secret APPLICATION/NAME, unless a backup has used it or another application uses it",
 });
 
 /** An offer tells whether a value is right. So it needs a secret that the caller could read anyway. `guardScope` asks again if it sets one. */

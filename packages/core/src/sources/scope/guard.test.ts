@@ -5,8 +5,8 @@ import { operator } from "../../testing/rules-bench.ts";
 import { sealedSample } from "../../workloads/secret/testing/samples.ts";
 import { placedKeys } from "../../workloads/spec/keys/places.ts";
 import { objectsIn, type Texts } from "../testing/files.ts";
-import { listReach } from "./reach.ts";
-import { blueprint, ci, ciScope, imageLine, ScopeBench, secretKeys, volumeKeys } from "./testing/scope-bench.ts";
+import { listReach, warnOfLeftovers } from "./reach.ts";
+import { blueprint, ci, ciScope, imageLine, ScopeBench, secretKeys, volumeKeys, backupKeys } from "./testing/scope-bench.ts";
 import { findLogTarget } from "../../workloads/exec/log-sources.ts";
 import { logLabelsOf } from "../../workloads/logs/labels.ts";
 import { selectsLog } from "../../workloads/logs/search.ts";
@@ -17,10 +17,10 @@ import { warnOfNetwork } from "./network.ts";
 import { applicationKind } from "../object/application.ts";
 import { services } from "../../delivery/application/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { isOwnSecret } from "./secrets.ts";
+import { acmeAccountPath } from "../../delivery/certificate/state.ts";
 
 const forbidden = (text: string) => ({ reason: "forbidden", message: expect.stringContaining(text) });
-const backupKeys = (password: string): string =>
-  `${volumeKeys()}\nbackup = { repository = "/srv/backups", password = "\${secrets:${password}}" }`;
 const mount = 'mounts = [{ source = "/srv/pictures", path = "/pictures", read_only = true }]';
 
 function open(shopKeys = ""): ScopeBench {
@@ -257,6 +257,12 @@ it("what a removed application has left goes to the scope that covers its name, 
     [true, true, true],
     [false, false, false],
   ]);
+  bench.setSecret("shop/db");
+  bench.run(blueprint("shop", keys("shop")));
+  expect(warnOfLeftovers(registry, bench.world, ciScope)).toEqual([
+    "this access includes the data that removed services have left in shop-pr-1-web.0.data",
+    "this access includes the unused secrets shop-pr-1/db",
+  ]);
   expect(deploy(bench, blueprint("shop-pr-2", keys("shop-old")))).toMatchObject(forbidden("shop-old/db"));
   expect(deploy(bench, blueprint("shop-pr-2", volumeKeys(', from = "shop-old/shop-old-web"')))).toMatchObject(
     forbidden("the volume data"),
@@ -279,30 +285,16 @@ it("nothing is deployed while allow_from lets the instances of a node past the p
   expect(deploy(bench, blueprint("shop"))).toMatchObject(isAccepted);
 });
 
+it("an application with the name of the entrances' folder does not get their keys", () => {
+  expect(isOwnSecret(registry, open().world, { applications: ["e*"] }, acmeAccountPath)).toBe(false);
+});
+
 it("the hint for a revoked access file gives the same scope again", () => {
   const bench = open();
   bench.must({ type: "RevokeOperator", id: ci.name });
   expect(deploy(bench, blueprint("shop"))).toMatchObject({
     hint: expect.stringContaining("add ci --app shop --app 'shop-pr-*' --host '*.preview.example.com' --secret 'mail/*'"),
   });
-});
-
-it("a writer does not free the key of a backup by ending the backup", () => {
-  const bench = open(backupKeys("shop/restic"));
-  const refusal = forbidden("its key shop/restic");
-  expect(deploy(bench, blueprint("shop", volumeKeys()))).toMatchObject(refusal);
-  expect(bench.try({ type: "RemoveService", id: "shop-web" }, ci)).toMatchObject(refusal);
-  bench.must({ type: "RemoveService", id: "shop-web" });
-  bench.settle();
-  expect(deploy(bench, blueprint("shop-pr-1", secretKeys("shop/restic")))).toMatchObject(forbidden("the secret shop/restic"));
-  expect(deploy(open(backupKeys("vault/restic")), blueprint("shop", volumeKeys()))).toMatchObject(isAccepted);
-});
-
-it("the key of a backup is protected while its first deployment waits", () => {
-  const bench = open();
-  bench.applyFiles(blueprint("shop", backupKeys("shop/restic")));
-  expect(bench.setSecret("shop/restic", ci)).toMatchObject(forbidden("shop/restic"));
-  expect(bench.try({ type: "RollBackDeployment", id: "shop-web.2" }, ci)).toMatchObject(forbidden("its key shop/restic"));
 });
 
 it("an id that an operator gives to the application does not show the releases of its earlier holder", () => {

@@ -1,6 +1,6 @@
 /**
  * Keeps somebody with a scope within it (docs/internals/identity/access-scopes.md#writes). Before the rule, the command and its subject must
- * be theirs. After the rule, the application may have no claim that it did not have before.
+ * be theirs. After the rule, the application may have no claim that it did not have before, and the scope must keep to its quotas.
  */
 import { DeployApplication, RemoveService, RevertService } from "../../delivery/application/commands.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -17,16 +17,18 @@ import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 import type { World } from "../../kernel/world.ts";
 import { ownsApplication, stemOf } from "../../workloads/scope/ownership.ts";
-import { OfferSecret } from "../../workloads/secret/commands.ts";
+import { OfferSecret, SetSecret } from "../../workloads/secret/commands.ts";
 import { SecretSet } from "../../workloads/secret/events.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
-import { freedKeyRefusal } from "./backup-keys.ts";
 import { listClaims, type Claim } from "./claims.ts";
 import { commandDecisions, secretRefusal } from "./command-decisions.ts";
 import { isOwnSecret, mayMeanAnother } from "./secrets.ts";
+import { applicationQuotaRefusal, secretQuotaRefusal } from "./quotas.ts";
+import { listUnrecordedKeys } from "../backup-key/backup-key.ts";
+import { BackupKeyRecorded } from "../backup-key/events.ts";
 
 const shownMax = 8;
 
@@ -40,25 +42,23 @@ export function admitInScope(request: Omit<Proposal, "decision">): Rejection | n
 }
 
 export function guardScope(proposal: Proposal): Decision {
-  const scope = scopeOfCaller(proposal.world, proposal.context.actor);
-  return (scope && decisionRefusal(proposal, scope)) ?? proposal.decision;
-}
-
-function decisionRefusal(proposal: Proposal, scope: AccessScope): Rejection | null {
-  const { registry, world, command, decision } = proposal;
+  const { registry, world, command, context, decision } = proposal;
+  const scope = scopeOfCaller(world, context.actor);
+  if (scope === undefined) return decision;
   switch (command.type) {
     case DeployApplication.type:
-      return command["dryRun"] === true ? dryRunRefusal(proposal) : gainRefusal(proposal, scope, command.id);
+      return command["dryRun"] === true ? (dryRunRefusal(proposal) ?? decision) : guardApplication(proposal, scope, command.id);
     case RemoveService.type:
     case RevertService.type:
     case RollBackDeployment.type:
-      return gainRefusal(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
-    case OfferSecret.type: {
-      const setsValue = decision.events.some(({ type }) => type === SecretSet.type);
-      return setsValue && !isOwnSecret(registry, world, scope, command.id) ? secretRefusal(scope, command.id) : null;
-    }
+      return guardApplication(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
+    case SetSecret.type:
+    case OfferSecret.type:
+      if (!decision.events.some(({ type }) => type === SecretSet.type)) return decision;
+      if (!isOwnSecret(registry, world, scope, command.id)) return secretRefusal(scope, command.id);
+      return secretQuotaRefusal(world, scope, [command.id]) ?? decision;
     default:
-      return null;
+      return decision;
   }
 }
 
@@ -77,7 +77,7 @@ function dryRunRefusal({ registry, world, command, context }: Proposal): Rejecti
   return decision !== undefined && "rejected" in decision && decision.reason === "forbidden" ? decision : null;
 }
 
-function gainRefusal(proposal: Proposal, scope: AccessScope, application: string): Rejection | null {
+function guardApplication(proposal: Proposal, scope: AccessScope, application: string): Decision {
   const { registry, world, context, decision } = proposal;
   const after = new DraftWorld(world, registry, context);
   after.apply(decision.events);
@@ -88,9 +88,13 @@ function gainRefusal(proposal: Proposal, scope: AccessScope, application: string
     .parts.flatMap((part) => listClaims(claimant, part))
     .filter((claim) => !kept.some((each) => isSameJson(each, claim)));
   if (gained.length > 0) return describeGain(application, gained, kept);
-  const formerName = (proposal.command as Partial<typeof DeployApplication.Type>).renames?.application;
-  const isRenamed = formerName !== undefined && world.countBy(services, "application", application) === 0;
-  return freedKeyRefusal(world, after, scope, isRenamed ? formerName : application);
+  // The writer could otherwise end a new backup before the controller has recorded its keys.
+  const keys = listUnrecordedKeys(
+    world,
+    held.map(({ spec }) => spec.backup),
+  );
+  const events = [...decision.events, ...keys.map((path) => BackupKeyRecorded.of(path, {}))];
+  return applicationQuotaRefusal(world, after, scope, application) ?? { ...decision, events };
 }
 
 /** A copy may have what its original has, if that is in the scope too: the writer could deploy the same code there. */

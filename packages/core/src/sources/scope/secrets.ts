@@ -12,6 +12,7 @@ import { readCopy } from "../../delivery/copies/parts.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { backupKeys } from "../backup-key/state.ts";
 
 /** The keys of a backup are left out: no instance gets them, so whoever deploys does not know them. */
 const plainUser = /^(?:workload|the routes of|the certificate of) /;
@@ -23,8 +24,9 @@ export function isOwnSecret({ secretGrants }: Registry, world: World, scope: Acc
   return usersOf(secretGrants, world, path).every((user) => own.includes(user));
 }
 
-/** Backups outlast their workload, and a release that waits for its turn has no workload yet. */
+/** The record follows a moment after the first use, and lacks the keys that were last named before level 8. */
 function opensBackups(world: World, path: string): boolean {
+  if (world.get(backupKeys, path) !== undefined) return true;
   if (world.countBy(workloads, "backupSecret", path) + world.countBy(catalogs, "password", path) > 0) return true;
   const { parts } = readCopy(world, path.slice(0, path.indexOf("/")));
   return parts.some(({ spec }) => repositorySecretsOf(spec.backup, spec.tenant).includes(path));

@@ -45,7 +45,7 @@ import { pools } from "../pool/state.ts";
 import { protections } from "../../maintenance/protection/state.ts";
 import { publicAddresses } from "../../cluster/public-address/state.ts";
 import { siteProfiles } from "../../sites/profile/state.ts";
-import { placements } from "../placement/state.ts";
+import { placements, isActive } from "../placement/state.ts";
 import { auctions } from "../auction/state.ts";
 import { accesses } from "../exec/state.ts";
 import { endpoints, addresses } from "../../delivery/discovery/state.ts";
@@ -60,13 +60,29 @@ import { ownerships } from "../../sources/ownership/state.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { secrets } from "../secret/state.ts";
 import { secretVersions } from "../secret-version/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
 
 /** Its table is declared in a file that this domain may not import. */
 const balancers = { name: "balancer" };
 
 type Owns = (world: World, scope: AccessScope, id: string) => boolean;
 
-const ofWorkload: Owns = (world, scope, id) => ownsWorkload(world, scope, stemOf(id));
+/** A workload that was handed over has the settings of its earlier holder, until the new one has declared it. */
+const ofWorkload: Owns = (world, scope, id) => {
+  const row = world.get(workloads, stemOf(id))?.row;
+  const isEarlierHolders = row?.handedOver !== undefined && isRemoved(row.wanted) && row.since <= row.handedOver.at;
+  return !isEarlierHolders && ownsWorkload(world, scope, stemOf(id));
+};
+
+/** An earlier holder's placement has the last lines of its output. One that still runs has come along, as with a restore. */
+const ofPlacement: Owns = (world, scope, id) => {
+  const placement = world.get(placements, id)?.row;
+  const handedOverAt = world.get(workloads, stemOf(id))?.row.handedOver?.index ?? 0;
+  return (
+    ofWorkload(world, scope, id) && (placement === undefined || isActive(placement) || placement.placed.index > handedOverAt)
+  );
+};
+
 /** The backups and jobs of a virtual machine have the id of its instance. */
 const ofData: Owns = (world, scope, id) =>
   world.get(volumes, id) === undefined && id.split(".").length === 2
@@ -105,9 +121,10 @@ const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
     ownerships.name,
     (world, scope, id) => id.startsWith("application/") && ownsApplication(world, scope, id.slice(id.indexOf("/") + 1)),
   ],
-  ...[workloads, placements, auctions, accesses, endpoints, rosters, nics, successors, vmSnapshots].map(
+  ...[workloads, auctions, accesses, endpoints, rosters, nics, successors, vmSnapshots].map(
     ({ name }) => [name, ofWorkload] as const,
   ),
+  [placements.name, ofPlacement],
   [volumes.name, ownsVolume],
   [catalogs.name, ofData],
   [volumeJobs.name, (world, scope, id) => ofData(world, scope, parentOf(id))],

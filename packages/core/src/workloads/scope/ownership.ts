@@ -15,6 +15,11 @@ export const stemOf = (id: string): string => id.replace(/\..*/s, "");
 export const ownsApplication = (world: World, scope: AccessScope, name: string): boolean =>
   coversApplication(scope, name) && world.by(services, "application", name).every(({ row }) => row.tenant === null);
 
+export function listApplications(world: World, scope: AccessScope): readonly string[] {
+  const own = [...world.all(services)].filter(({ id }) => ownsService(world, scope, id));
+  return [...new Set(own.map(({ row }) => row.application))].toSorted();
+}
+
 export function ownsService(world: World, scope: AccessScope, id: string): boolean {
   const row = world.get(services, id)?.row;
   return row?.tenant === null && coversApplication(scope, row.application);
@@ -50,11 +55,11 @@ export function ownsVolume(world: World, scope: AccessScope, id: string): boolea
 
 /** An application may have the name of one of these folders, and does not get their secrets by it. */
 export const isReservedSecret = (path: string): boolean =>
-  /^(?:registries|tenants)\//i.test(path) || purposeOf(path) !== undefined;
+  /^(?:entrances|registries|tenants)\//i.test(path) || purposeOf(path) !== undefined;
 
 /** `shop/db` lies in the folder of the application `shop`. */
 export const isInOwnFolder = (scope: AccessScope, path: string): boolean =>
-  path.includes("/") && !isReservedSecret(path) && coversApplication(scope, path.slice(0, path.indexOf("/")));
+  path.includes("/") && coversApplication(scope, path.slice(0, path.indexOf("/"))) && !isReservedSecret(path);
 
 export const grantsSecret = ({ secrets = [] }: AccessScope, path: string): boolean =>
   secrets.some((pattern) => matchesPattern(pattern, path));

@@ -28,7 +28,7 @@ import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 import { tpmKeyRefusal } from "./tpm-key.ts";
 
-const secretsMax = { cluster: 5_000, tenant: 500 };
+export const secretsMax = { cluster: 5_000, tenant: 500 };
 const namedMax = 5;
 
 export const noSecret = (path: string): Rejection =>
@@ -39,7 +39,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     (world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed),
   ),
   OfferSecret.decidedBy(
-    (world, command, context) => callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSetSecret),
+    (world, command, context) =>
+      callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSetSecret, context.actor),
   ),
   RemoveSecret.decidedBy((world, { id, force }, context) => {
     const refusal = callerRefusal(world, id, context);
@@ -91,9 +92,11 @@ export function decideSetSecret(world: World, id: string, sealed: Sealed): Decis
 
 /** Why so many new secrets would not fit, or null. A removed secret gives its place up. */
 export function secretRoomRefusal(world: World, tenant: string | undefined, count: number): Rejection | null {
-  const present = world.countBy(secrets, "owner", ownerKey(tenant)) - world.countBy(secrets, "removed", ownerKey(tenant));
-  return present + count > limitOf(tenant) ? tooManySecrets(tenant) : null;
+  return countSecrets(world, tenant) + count > limitOf(tenant) ? tooManySecrets(tenant) : null;
 }
+
+export const countSecrets = (world: World, tenant?: string): number =>
+  world.countBy(secrets, "owner", ownerKey(tenant)) - world.countBy(secrets, "removed", ownerKey(tenant));
 
 const limitOf = (tenant: string | undefined): number => (tenant === undefined ? secretsMax.cluster : secretsMax.tenant);
 

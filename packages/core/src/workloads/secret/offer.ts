@@ -11,12 +11,15 @@ import { SecretOffered, type Sealed } from "./events.ts";
 import type { OfferOutcome } from "./routes.ts";
 import { fingerprintOf, secrets, type SecretRow } from "./state.ts";
 import { purposeOf } from "./names.ts";
+import { isRestricted } from "../../cluster/cluster/access.ts";
+import type { Identity } from "../../kernel/event.ts";
 
 /** `decideSet` is the rule of `SetSecret`. */
 export function decideOffer(
   world: World,
   { id, sealed, dryRun }: typeof OfferSecret.Type,
   decideSet: (world: World, id: string, sealed: Sealed) => Decision,
+  actor: Identity,
 ): Decision {
   if (!supports(world, "offeredSecrets"))
     return reject(
@@ -24,27 +27,23 @@ export function decideOffer(
       `an offer needs feature level ${levelFor("offeredSecrets")}`,
       "set the secret: aether secret set --help",
     );
-  // An offer tells whether its value is right, and no instance could read these.
-  if (purposeOf(id) !== undefined)
-    return reject(
-      "forbidden",
-      `a project cannot bring the secret ${id}: its folder is for the members' own use`,
-      "give the project another name",
-    );
   const row = world.get(secrets, id)?.row;
+  // An offer tells whether its value is right. Any other caller could read the secret anyway, through a workload or a member's machine.
+  const isBlind = purposeOf(id) !== undefined && isRestricted(world, actor.name);
   const fingerprint = fingerprintOf(sealed);
-  const outcome = chooseOutcome(row, fingerprint, dryRun);
+  const outcome = chooseOutcome(row, isBlind ? null : fingerprint);
+  // The caller could compare the fingerprint in the log with that of the stored value.
+  if (isBlind && (dryRun || outcome === "kept")) return { events: [], answer: { outcome } };
   const set = outcome === "created" || outcome === "changed" ? decideSet(world, id, sealed) : { events: [] };
   if ("rejected" in set) return set;
   const recorded = row?.offered === fingerprint ? [] : [SecretOffered.of(id, { fingerprint })];
   return { events: dryRun ? [] : [...set.events, ...recorded], answer: { outcome } };
 }
 
-function chooseOutcome(row: SecretRow | undefined, offered: string, isDryRun: boolean): OfferOutcome {
+/** Without `offered`, the outcome is that of a new value. */
+function chooseOutcome(row: SecretRow | undefined, offered: string | null): OfferOutcome {
   if (row?.sealed == null) return "created";
   const present = fingerprintOf(row.sealed);
-  if (offered === row.offered) return "unchanged";
-  if (present === row.offered) return "changed";
-  // A dry run leaves no entry in the log, so it must not confirm a guess at a value that was set by hand.
-  return offered === present && !isDryRun ? "unchanged" : "kept";
+  if (offered === present || offered === row.offered) return "unchanged";
+  return present === row.offered ? "changed" : "kept";
 }

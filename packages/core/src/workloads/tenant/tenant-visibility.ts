@@ -14,6 +14,7 @@ import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { auctions } from "../auction/state.ts";
 import { accesses } from "../exec/state.ts";
 import { placements } from "../placement/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 
 /** Their ids begin with the workload's name. */
 const workloadNouns = new Set(
@@ -37,8 +38,15 @@ export function ownedSince(world: World, caller: Identity, noun: string, id: str
   // Nor is an application's volume.
   if (row?.named !== undefined) return sees(caller, row.tenant) ? row.named : undefined;
   if (volume !== undefined && slotOf(volume) === applicationSlot) return undefined;
-  if (volume === undefined || !isStandalone(volume)) return findOwningWorkload(world, caller, noun, id)?.row.created;
-  return sees(caller, row?.tenant) ? row?.created : undefined;
+  if (volume !== undefined && isStandalone(volume)) return sees(caller, row?.tenant) ? row?.created : undefined;
+  const workload = findOwningWorkload(world, caller, noun, id);
+  return workload && historyStartOf(world, workload);
+}
+
+/** The log index from which the reader of this world may see the workload's events. Before level 8 no handover was recorded. */
+export function historyStartOf(world: World, { row }: Workload): number {
+  if (world.confinement === undefined) return row.created;
+  return Math.max(row.created, row.handedOver?.index ?? 0, theCluster(world)?.row.accessScopesIndex ?? 0);
 }
 
 /** The volume that the thing is, or is a job or the catalog of. */

@@ -35,7 +35,7 @@ import { hostAccessRefusal } from "../host-grant/refusal.ts";
 import { listLimitKeys } from "../spec/limits.ts";
 import { unlessOnlyTagIsMissing } from "../spec/image-tag.ts";
 
-const workloadsMax = 100_000;
+export const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
 
 /**

@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { Name, WorkloadSpec } from "../spec/spec.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 3 } as const;
 
@@ -72,6 +73,9 @@ export const WorkloadSlotsStopped = defineEvent({
 export const WorkloadSchedulePaused = defineEvent({ type: "WorkloadSchedulePaused", v: 1, level: 7, fields: {} });
 export const WorkloadScheduleResumed = defineEvent({ type: "WorkloadScheduleResumed", v: 1, level: 7, fields: {} });
 
+/** Another application takes its id. What happened before is not shown to somebody who has access only to that application. */
+export const WorkloadHandedOver = defineEvent({ type: "WorkloadHandedOver", v: 1, level: levelFor("accessScopes"), fields: {} });
+
 export const workloadEvents = [
   WorkloadDeclared,
   WorkloadStarted,
@@ -92,5 +96,6 @@ export const workloadEvents = [
   WorkloadSlotsStopped,
   WorkloadSchedulePaused,
   WorkloadScheduleResumed,
+  WorkloadHandedOver,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

@@ -43,6 +43,8 @@ export interface WorkloadRow {
   readonly stoppedSlots?: readonly string[];
   /** Of an application's scheduled job: it has no due times, because what it needs is stopped. */
   readonly isPaused?: true;
+  /** The entry in which another application last took its id. Level 8. */
+  readonly handedOver?: { readonly index: number; readonly at: number };
 }
 
 export const removedKeptMs = 7 * 86_400_000;
@@ -156,6 +158,8 @@ export function evolveWorkload(
     case "WorkloadScheduleResumed":
       // The next due time counts from `since`, so those of the pause are not made up for.
       return { ...unpaused(row), since: at };
+    case "WorkloadHandedOver":
+      return { ...row, handedOver: { index, at } };
     case "WorkloadRetained":
       return { ...row, purgeAt: null };
     case "WorkloadPurged":

@@ -11,13 +11,15 @@ import { handleLong, handleRaw, type Handler } from "./handler.ts";
 import { listAudit, listHistory } from "./lists.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
+import { isConfined, tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { TenantShares } from "../../base/http/tenant-shares.ts";
 
-/** So that no tenant, nor all of them, takes every feed of a member. */
+/** So that no tenant or grant, nor all of them, takes every feed of a member. */
 const tenantFeedsMax = { each: 16, all: feedsMax - 64 };
 
 export function logHandlers(): Handler<OperationDeps>[] {
   let feeds = 0;
-  const tenantFeeds = new Map<object, string>();
+  const tenantFeeds = new TenantShares("feeds", tenantFeedsMax);
   return [
     handleLong(logRoutes.routes.history, (d, { params, query, caller }) => listHistory(d, params.noun, params.id, query, caller)),
     handleLong(logRoutes.routes.audit, (d, { query, caller }) => listAudit(d, query, caller)),
@@ -25,35 +27,30 @@ export function logHandlers(): Handler<OperationDeps>[] {
       const query = parseFeedQuery(call.url.searchParams);
       if ("rejected" in query) return query;
       if (feeds >= feedsMax) return reject("too_many", `${feedsMax} feeds are open at this node`, "ask another node, or later");
-      const tenant = shareKeyOf(store.world, call.caller);
-      const refusal = tenant === undefined ? null : tenantRefusal(query, [...tenantFeeds.values()], tenant);
+      const isFiltered = isConfined(worldFor(store.world, call.caller), call.caller);
+      if (isFiltered && !isFromNowOn(query)) return refusePast(call.caller);
+      const key = shareKeyOf(store.world, call.caller);
+      const refusal = key === undefined ? null : tenantFeeds.takeUntilClose(key, res);
       if (refusal !== null) return refusal;
       feeds++;
-      res.once("close", () => {
-        feeds--;
-        tenantFeeds.delete(res);
-      });
-      if (tenant !== undefined) {
-        tenantFeeds.set(res, tenant);
+      res.once("close", () => void feeds--);
+      if (isFiltered)
         return void followEvents(store, { ...query, censor: (entry) => ownEntry(store.world, call.caller, entry) }, res);
-      }
       const allowed = mayReadEvidence(call.caller) ? query : { ...query, censor: withoutEvidence };
       return query.follow ? void followEvents(store, allowed, res) : sendEvents(store, allowed, res);
     }),
   ];
 }
 
-/** `open`: the tenant of each open feed. Reading the past would have a member walk the whole log for a few events, and `limit` count others'. */
-function tenantRefusal({ follow, from, limit, thing }: FeedQuery, open: readonly string[], tenant: string): Rejection | null {
-  if (!follow || (from ?? limit ?? thing) !== null)
-    return reject(
-      "forbidden",
-      `${tenant.startsWith("~") ? "you" : "a tenant's people"} may only follow the log from now on`,
-      "see: aether workload history NAME",
-    );
-  const isFull = open.length >= tenantFeedsMax.all || open.filter((each) => each === tenant).length >= tenantFeedsMax.each;
-  return isFull ? reject("too_many", "this node has no more feeds for your tenant", "close one, or ask another node") : null;
-}
+/** Reading the past would have a member walk the whole log for a few events, and `limit` count others'. */
+const isFromNowOn = ({ follow, from, limit, thing }: FeedQuery): boolean => follow && (from ?? limit ?? thing) === null;
+
+const refusePast = (caller: Identity): Rejection =>
+  reject(
+    "forbidden",
+    `${tenantOf(caller) === undefined ? "you" : "a tenant's people"} may only follow the log from now on`,
+    "see: aether workload history NAME",
+  );
 
 function ownEntry(world: World, caller: Identity, entry: RecordedEntry): RecordedEntry | undefined {
   const events = ownEvents(worldFor(world, caller), caller, entry.index, entry.events);

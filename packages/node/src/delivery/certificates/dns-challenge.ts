@@ -7,7 +7,7 @@ import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { classes, nameBytes, recordBytes, types } from "../../agent/delivery/dns/wire.ts";
 import { ZoneClient } from "../dns/zone-client.ts";
 import { cloudflareZone } from "./zones/cloudflare.ts";
-import { withRetries, type ZoneEditor } from "./zones/editor.ts";
+import { repeatStep, type ZoneEditor } from "./zones/editor.ts";
 import { hetznerZone } from "./zones/hetzner.ts";
 
 /** Short, so that the ACME server's resolver does not keep the record of an earlier attempt. */
@@ -30,8 +30,8 @@ export class ChallengeZone {
     this.#signal = signal;
   }
 
-  add = (record: ChallengeRecord): Promise<void> => withRetries(() => this.#editor.add(record), this.#signal);
-  remove = (record: ChallengeRecord): Promise<void> => withRetries(() => this.#editor.remove(record), this.#signal);
+  add = (record: ChallengeRecord): Promise<void> => repeatStep(() => this.#editor.add(record), this.#signal);
+  remove = (record: ChallengeRecord): Promise<void> => repeatStep(() => this.#editor.remove(record), this.#signal);
 
   /**
    * The ACME server may ask any name server, and a failed validation counts against its rate limits. So a server that still answers without
@@ -64,7 +64,7 @@ export class ChallengeZone {
 
   async #nameServers(): Promise<readonly HostPort[]> {
     const { nameServers } = this.#zone;
-    const servers = nameServers.length > 0 ? nameServers : await withRetries(this.#editor.nameServers, this.#signal);
+    const servers = nameServers.length > 0 ? nameServers : await repeatStep(this.#editor.nameServers, this.#signal);
     return Promise.all(servers.map(resolveServer));
   }
 }

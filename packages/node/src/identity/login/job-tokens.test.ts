@@ -16,11 +16,12 @@ import { makeKey } from "../../agent/link/keys.ts";
 import { deriveCa } from "../../base/pki/cluster-ca.ts";
 import { LoginService, type LoginParts } from "./service.ts";
 import { pushClaims, startCiSystem } from "./testing/ci-system.ts";
+import { caPin } from "../../base/pki/ca-bundle.ts";
 
 const { actions, gitlab } = pushClaims;
 const cluster = { id: "1".repeat(32), name: "test" };
-const audience = audienceOf(cluster.id);
 const authority = deriveCa("s".repeat(32), "test");
+const audience = audienceOf(caPin((await authority).certificate));
 const system = await startCiSystem();
 afterAll(system.close);
 

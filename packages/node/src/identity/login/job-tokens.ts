@@ -18,17 +18,18 @@ export class JobTokens {
   /** Jobs that come together share one request. Nothing is kept after it, so a key counts exactly while its issuer lists it. */
   readonly #fetches = new Map<string, Promise<JsonObject>>();
 
-  async verify(rule: TrustRule, audience: string, request: Readonly<Record<"rule" | "token" | "publicKey", string>>) {
+  /** There are two `audiences` while the cluster secret is rotated. */
+  async verify(rule: TrustRule, audiences: readonly string[], request: Readonly<Record<"rule" | "token" | "publicKey", string>>) {
     const { token } = request;
     const keyDigest = hash("sha256", request.publicKey);
     const claims = await this.#readClaims(rule, token);
     // A token that is also for somebody else could come from them.
     const [given, ...others] = [claims.aud].flat();
-    if (others.length > 0 || (given !== audience && given !== audienceForKey(audience, keyDigest)))
+    if (others.length > 0 || !audiences.some((audience) => given === audience || given === audienceForKey(audience, keyDigest)))
       throw new LoginRefused(
         "unauthenticated",
         `the job's token has the audience ${quote(claims.aud)}`,
-        `request it for ${audience}`,
+        `request it for ${audiences.join(" or ")}`,
       );
     const mismatch = findMismatch(rule, claims);
     if (mismatch !== null)

@@ -44,6 +44,7 @@ import {
   type Discovery,
   type LookUpSecret,
 } from "./provider-client.ts";
+import { caPin, casIn } from "../../base/pki/ca-bundle.ts";
 
 export interface LoginParts extends OperationDeps {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -174,7 +175,7 @@ export class LoginService {
       case `POST ${loginPath}/certificate`:
         return this.#certify(parse(CertificateRequest, body), address);
       case `POST ${loginPath}/audience`:
-        return { audience: audienceOf(this.#parts.cluster.id) };
+        return { audience: audienceOf(caPin((await this.#parts.tls.authority()).certificate)) };
       case `POST ${loginPath}/pipeline`:
         return this.#certifyJob(parse(PipelineRequest, body), address);
       default:
@@ -193,15 +194,19 @@ export class LoginService {
   }
 
   async #certifyJob(request: typeof PipelineRequest.Type, from: string): Promise<Issued> {
-    const { cluster, store, tls } = this.#parts;
+    const { store, tls } = this.#parts;
     const key = parsePublicKey(request.publicKey);
     const index = await readPoint(this.#parts, "linearizable");
     if (typeof index !== "number") throw refusedFor(index);
-    const rule = store.world.get(trustRules, request.rule)?.row;
+    const rule = store.world.get(trustRules, request.rule)?.row.rule;
     if (rule === undefined) throw refusedFor(noTrustRule(request.rule));
-    const { tokenDigest, job } = await this.#jobTokens.verify(rule, audienceOf(cluster.id), request);
+    const ca = await tls.authority();
+    const audiences = casIn(ca.trusted ?? ca.certificate)
+      .map(caPin)
+      .map(audienceOf);
+    const { tokenDigest, job } = await this.#jobTokens.verify(rule, audiences, request);
     const terms = await this.#commit(RecordPipelineLogin.unparsed(request.rule, { rule, tokenDigest, job, from }));
-    return this.#issue(await tls.authority(), key, job.repository, terms);
+    return this.#issue(ca, key, job.repository, terms);
   }
 
   async #issue(ca: ClusterCa, key: KeyObject, account: string, terms: LoginTerms): Promise<Issued> {

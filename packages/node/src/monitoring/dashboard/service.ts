@@ -11,7 +11,6 @@ import { dashboardOriginOf, dashboardPortOf } from "@aether/core/internal/identi
 import { dashboards } from "@aether/core/internal/identity/dashboard-login/state";
 import { isLoopback, parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { providerOf } from "@aether/core/internal/identity/login/provider";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -26,6 +25,7 @@ import type { SocketRequest } from "../../cluster/server/handler.ts";
 import { Sessions, type SessionParts } from "./sessions.ts";
 import { Site, type SiteParts } from "./site.ts";
 import { sharedTimer } from "../../host/shared-timer.ts";
+import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 
 export interface DashboardParts extends SessionParts, Omit<SiteParts, "sessions" | "onError"> {
   /** Of the member's API. */
@@ -93,7 +93,7 @@ export class DashboardService {
   tunnel({ req, socket, head, call }: SocketRequest): Rejection | void {
     if (this.#websockets.clients.size >= connectionsMax)
       return reject("too_many", `this member has ${connectionsMax} tunnels to the dashboard`, "ask another member");
-    const tenant = tenantOf(call.caller);
+    const tenant = shareKeyOf(this.#parts.store.world, call.caller);
     const refusal = tenant === undefined ? null : this.#tenantsTunnels.takeUntilClose(tenant, socket);
     if (refusal !== null) return refusal;
     this.#websockets.handleUpgrade(req, socket, head, (ws) => {

@@ -15,6 +15,8 @@ import { liveLimits, type LiveOverview } from "./live.ts";
 import { newestEntries, searchLog } from "./search.ts";
 import type { TenantOverviews } from "./tenant-overviews.ts";
 import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
+import { isConfined } from "@aether/core/internal/kernel/tenancy";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 
 export interface OverviewHandlerParts extends OperationDeps {
   readonly overview: LiveOverview;
@@ -58,7 +60,11 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
 
 function overviewFor(d: OverviewHandlerParts, { res, call }: RawRequest): LiveOverview | Rejection {
   const tenant = shareKeyOf(d.store.world, call.caller);
-  return tenant === undefined ? d.overview : d.tenantOverviews.openFor(tenant, res, call.caller.name);
+  if (tenant === undefined) return d.overview;
+  if (isConfined(worldFor(d.store.world, call.caller), call.caller))
+    return d.tenantOverviews.openFor(tenant, res, call.caller.name);
+  // A job may be a viewer of the whole cluster.
+  return d.tenantOverviews.takeShare(tenant, res) ?? d.overview;
 }
 
 function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchParams): Rejection | void {

@@ -13,6 +13,7 @@ import { advanceUpload, appendPart } from "./upload.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/server/handler.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
 
 const { routes } = artifactRoutes;
 const decodeQuery = Schema.decodeUnknownOption(Schema.Struct(partQuery));
@@ -53,7 +54,12 @@ async function receivePart(service: ArtifactService, { call: { url, caller }, re
   const refusal =
     tenant === undefined ? null : await service.tenantUploads.admit(service.parts.store.world, tenant, digest, query.bytes);
   if (refusal !== null) return sendProblem(res, refusal);
-  const answer = await appendPart(service, { ...query, digest }, Buffer.concat(pieces));
+  const answer = await appendPart(
+    service,
+    { ...query, digest },
+    Buffer.concat(pieces),
+    scopeOfCaller(service.parts.store.world, caller),
+  );
   if ("rejected" in answer) return sendProblem(res, answer);
   res.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(answer));
 }

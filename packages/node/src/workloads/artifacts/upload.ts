@@ -23,6 +23,7 @@ import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
 import type { AccessScope } from "@aether/core/internal/identity/scope/patterns";
 import { ownsArtifactName, uploadNameOf } from "@aether/core/internal/workloads/scope/ownership";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { uploadQuotaRefusal } from "@aether/core/internal/sources/scope/quotas";
 
 /** Takes an upload as far as it can go now. */
 export async function advanceUpload(
@@ -42,13 +43,15 @@ export async function advanceUpload(
   const named = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
   const request = scope === undefined ? named : withinScope(scope, digest, named);
   if ("rejected" in request) return request;
-  const refusal = uploadRefusal(parts.store.world, digest, request);
+  const refusal =
+    uploadRefusal(parts.store.world, digest, request) ??
+    (scope === undefined ? null : uploadQuotaRefusal(parts.store.world, scope, digest));
   if (refusal !== null) return refusal;
   try {
     const isUploaded = await service.isUploaded(digest, bytes);
     if (isUploaded !== true) {
       const received = await folder.received(digest);
-      if (isUploaded === false) await folder.expectRoom(bytes - received);
+      if (isUploaded === false) await folder.expectRoom(bytes - received, reservesFor(scope));
       return { state: isUploaded === false ? "receiving" : "copying", received, copies: [] };
     }
     if ((await folder.sizeOf(digest)) !== bytes)
@@ -68,6 +71,9 @@ export async function advanceUpload(
   return record(service, digest, request, caller);
 }
 
+/** Somebody with a scope leaves the disk's reserve twice, so that operators can still upload. */
+const reservesFor = (scope: AccessScope | undefined): number => (scope === undefined ? 1 : 2);
+
 function withinScope(scope: AccessScope, digest: string, { bytes, tag }: UploadRequest): UploadRequest | Rejection {
   if (tag?.temporary === true) return { bytes, tag: { ...tag, name: uploadNameOf(scope), version: shortDigest(digest) } };
   if (tag !== undefined && ownsArtifactName(scope, tag.name)) return { bytes, tag };
@@ -79,10 +85,13 @@ export async function appendPart(
   { folder, parts }: ArtifactService,
   { digest, bytes, offset }: { readonly digest: string; readonly bytes: number; readonly offset: number },
   part: Uint8Array,
+  scope?: AccessScope,
 ): Promise<Pick<Upload, "received"> | Rejection> {
   const append = async (): Promise<void> => {
     const isNext = (await folder.received(digest)) === offset && (await folder.sizeOf(digest)) === undefined;
-    if (isNext) await folder.append(digest, part, bytes - offset);
+    if (!isNext) return;
+    if (scope !== undefined) await folder.expectRoom(bytes - offset, reservesFor(scope));
+    await folder.append(digest, part, bytes - offset);
   };
   try {
     if (!folder.isBusy(digest)) await folder.exclusive(digest, append);

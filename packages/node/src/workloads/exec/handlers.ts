@@ -19,6 +19,7 @@ import { endWithFault, firstFrame, hopOptions, keepAlive } from "../../agent/wor
 import type { StreamService } from "./service.ts";
 import { splice } from "./splice.ts";
 import { handleSocket, type Handler, type SocketRequest } from "../../cluster/server/handler.ts";
+import { TenantShares } from "../../base/http/tenant-shares.ts";
 
 const streamsMax = 512;
 const requestMs = 10_000;
@@ -28,6 +29,7 @@ const nameIn = ({ call }: SocketRequest): string => pathPattern(call.route.path)
 
 export function accessHandlers(): Handler<StreamService>[] {
   const server = new WebSocketServer({ ...hopOptions, noServer: true });
+  const grantStreams = new TenantShares("streams", { each: 128, all: streamsMax - 128 });
   /** Null when the handshake fails, which ws has then answered. It calls back at once or never. */
   const accept = ({ req, socket, head }: SocketRequest): WebSocket | null => {
     let accepted: WebSocket | null = null;
@@ -37,6 +39,9 @@ export function accessHandlers(): Handler<StreamService>[] {
   const forClients = (route: Route, schema: Schema.Codec<StreamRequest, unknown>) =>
     handleSocket(route, async (streams: StreamService, request): Promise<Rejection | void> => {
       if (server.clients.size >= streamsMax) return full;
+      const key = streams.grantKeyOf(request.call.caller);
+      const overShare = key === undefined ? null : grantStreams.takeUntilClose(key, request.socket);
+      if (overShare !== null) return overShare;
       const ws = accept(request);
       if (ws === null) return;
       const first = Schema.decodeUnknownResult(schema)(await firstFrame(ws, requestMs));

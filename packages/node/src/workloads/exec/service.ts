@@ -29,6 +29,8 @@ import type { ClientTlsOptions } from "../../base/pki/tls.ts";
 import { AccessLog, type AccessLogParts } from "./access-log.ts";
 import { splice } from "./splice.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { grantKeyOf } from "@aether/core/internal/identity/scope/rights";
+import type { Identity } from "@aether/core/internal/kernel/event";
 
 export interface StreamServiceParts extends AccessLogParts {
   readonly store: EventStore;
@@ -78,6 +80,8 @@ export class StreamService {
       for (const ws of this.#hops.keys()) ws.terminate();
     };
   }
+
+  grantKeyOf = (caller: Identity): string | undefined => grantKeyOf(this.#parts.store.world, caller);
 
   /** Resolves when the stream has ended, or with why it cannot begin. */
   async serve(client: StreamClient, workload: string, request: StreamRequest): Promise<Rejection | null> {

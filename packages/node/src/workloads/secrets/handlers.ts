@@ -12,11 +12,10 @@ import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes, type OfferOutcome, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
-import { fingerprintOf, secrets } from "@aether/core/internal/workloads/secret/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { secretGrants } from "@aether/core/internal/registry";
 import { readPoint, submitCommand, type Asked, type Consistency, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
-import { GuessLimit } from "./guess-limit.ts";
 import type { Keys } from "./keyring.ts";
 import { resealing } from "./reseal.ts";
 import { seal, deriveSealingKey } from "./seal.ts";
@@ -30,7 +29,6 @@ interface Deps extends OperationDeps {
 }
 
 const { routes } = secretRoutes;
-const guesses = new GuessLimit();
 
 export const secretHandlers: readonly Handler<Deps>[] = [
   handle(routes.list, async (d, { caller, query }) => {
@@ -54,11 +52,7 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     const sealed = await sealValue(d, path, base64);
     if ("rejected" in sealed) return sealed;
     const written = await submitCommand(d, request, OfferSecret.unparsed(path, { sealed, dryRun }));
-    if ("rejected" in written) return written;
-    const answer = written.answer as { readonly outcome: OfferOutcome };
-    if (dryRun) return guesses.admit(path, fingerprintOf(sealed), answer.outcome, performance.now()) ?? { ...written, answer };
-    guesses.forget(path, fingerprintOf(sealed));
-    return { ...written, answer };
+    return "rejected" in written ? written : { ...written, answer: written.answer as { readonly outcome: OfferOutcome } };
   }),
   handle(routes.reseal, (d, request) => reseal(d, request, request.payload.clusterSecret, request.payload.clusterName)),
   handle(secretStoreRoutes.routes.check, async (d, { params: { name }, payload }) => {

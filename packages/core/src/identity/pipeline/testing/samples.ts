@@ -1,5 +1,5 @@
 /** One event of each type. Their golden bytes are in fixtures/events. */
-import { TrustRuleRemoved, TrustRuleSet } from "../events.ts";
+import { TrustRuleRemoved, TrustRuleSet, TrustRuleSuspended } from "../events.ts";
 import type { TrustRule } from "../state.ts";
 
 export const sampleRule: TrustRule = {
@@ -13,4 +13,8 @@ export const sampleRule: TrustRule = {
   lifetimeMs: 900_000,
 };
 
-export const samples = [TrustRuleSet.of("shop", { rule: sampleRule }), TrustRuleRemoved.of("shop", {})];
+export const samples = [
+  TrustRuleSet.of("shop", { rule: sampleRule, author: "ada" }),
+  TrustRuleSuspended.of("shop", { reason: "its author ada was revoked" }),
+  TrustRuleRemoved.of("shop", {}),
+];

@@ -5,6 +5,7 @@ import { SetSecret } from "../../../workloads/secret/commands.ts";
 import { sealedSample } from "../../../workloads/secret/testing/samples.ts";
 import type { Texts } from "../../testing/files.ts";
 import { StakesBench } from "../../testing/stakes-bench.ts";
+import { FeatureLevelRaised } from "../../../cluster/cluster/events.ts";
 
 export const ci: Identity = { name: "ci", role: "operator" };
 export const ciScope = { applications: ["shop", "shop-pr-*"], hosts: ["*.preview.example.com"], secrets: ["mail/*"] };
@@ -20,10 +21,14 @@ export function blueprint(name: string, keys = "", top = ""): Texts {
 
 export const secretKeys = (path: string): string => `environment = { KEY = "\${secrets:${path}}" }`;
 export const volumeKeys = (more = ""): string => `volumes = [{ name = "data", path = "/data", size = "1GiB"${more} }]`;
+export const backupKeys = (password: string): string =>
+  `${volumeKeys()}\nbackup = { repository = "/srv/backups", password = "\${secrets:${password}}" }`;
 
 export class ScopeBench extends StakesBench {
-  constructor() {
-    super(8);
+  constructor(beforeUpgrade?: (bench: StakesBench) => void) {
+    super(7);
+    beforeUpgrade?.(this);
+    this.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
     this.must(AddOperator.of(ci.name, { role: "operator", scope: ciScope }));
   }
 

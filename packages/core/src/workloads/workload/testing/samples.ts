@@ -20,6 +20,7 @@ export const samples = [
   events.WorkloadSlotsStopped.of("web", { slots: ["2"] }),
   events.WorkloadSchedulePaused.of("report", {}),
   events.WorkloadScheduleResumed.of("report", {}),
+  events.WorkloadHandedOver.of("report", {}),
   events.WorkloadStaged.of("report", { staged: { deployments: ["web.2"], at: next, position: 0, spec: null } }),
   events.WorkloadReleased.of("report", { deployments: ["web.2"], at: next, position: 0, previous: specOf() }),
   events.WorkloadRenamed.of("report", { application: "store", shortName: "summary" }),

@@ -1,4 +1,5 @@
 /** Passwords, allowed addresses, pages, named ports, HTTPS to instances and IPv6, as a visitor meets them in both proxies. */
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { createServer as createHttpsServer } from "node:https";
@@ -107,6 +108,31 @@ for (const proxy of proxyKinds)
       await site.serve(routes, { passwordRevisions: { htpasswd: 2 } });
       await expect.poll(() => site.status("/", ann), patience).toBe(401);
       expect(await site.status("/", login(`ann:${apache.password}`))).toBe(200);
+    });
+
+    it("checks a password for the first time while the agent does nothing", async () => {
+      const { hash, password } = hashed.saltedSha1;
+      site.rig.secrets.set("directory", `ann:${hash}\nbob:${hash}`);
+      await site.serve([{ ...root, passwordSecret: "directory" }]);
+      await expect.poll(() => site.status("/", login("ann:typo")).catch(String), { timeout: 30_000 }).toBe(401);
+      // The agent and the instance are in this process, which stands still during the visit. The page of the maintenance needs neither.
+      const routes = [{ ...root, passwordSecret: "directory", maintenancePage: "behind the password" }];
+      await site.serve(routes, { maintenance: { retryAfterMs: 60_000 } });
+      const visit = [
+        "--silent",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "30",
+        "--user",
+        `ann:${password}`,
+        `127.0.0.1:${site.rig.settings.httpPort}`,
+      ];
+      expect(spawnSync("curl", visit, { encoding: "utf8" }).stdout).toContain("behind the password");
+
+      await site.serve(routes);
+      await site.rig.folder.end("hashes", 0);
+      await expect.poll(() => site.status("/", login(`bob:${password}`)), { timeout: 30_000 }).toBe(200);
     });
 
     it("answers the preflight of a listed origin itself, and lets nothing else pass the password", async () => {

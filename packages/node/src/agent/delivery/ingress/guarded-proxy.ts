@@ -9,6 +9,7 @@ import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
 import { obstacleAt } from "./free-port.ts";
 import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
+import { HashHelper } from "./haproxy/hash-helper.ts";
 import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
 import { spawnGuarded } from "./guard.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
@@ -24,8 +25,6 @@ export interface ProxyProgram extends Proxy {
   finish(): Promise<void>;
   /** The running process cannot serve this table, and a new one may. */
   isOutdated?(table: ProxyTable): Promise<boolean>;
-  /** Closes what the agent holds open for the process. */
-  close?(): void;
 }
 
 /** What the running proxy was started with. `kind` and `settings` are kept in started.json, and `until` in the file `lease`. */
@@ -52,6 +51,7 @@ export class GuardedProxy implements ProxyProcess {
   readonly #builtinCommand: readonly string[];
   /** Runs keepalived, if the entrances share a virtual address. */
   readonly #virtualAddress: VirtualAddressController;
+  readonly #hashHelper: HashHelper;
   #started: (Started & { readonly program: ProxyProgram }) | null = null;
   #table: ProxyTable | null = null;
   #hasSeenMark = false;
@@ -61,6 +61,7 @@ export class GuardedProxy implements ProxyProcess {
     this.#folder = folder;
     this.#builtinCommand = builtinCommand;
     this.#virtualAddress = new VirtualAddressController(folder);
+    this.#hashHelper = new HashHelper(folder, builtinCommand);
     if (!folder.runs("proxy")) return;
     const started = JSON.parse(folder.read("started.json")) as Omit<Started, "until">;
     this.#started = { ...started, until: 10 * Number(folder.read("lease")), program: this.#programOf(started.kind) };
@@ -120,7 +121,6 @@ export class GuardedProxy implements ProxyProcess {
       await this.#program.finish().catch(() => undefined);
       await this.#folder.end("proxy", graceMs);
     }
-    this.#started?.program.close?.();
     await this.#folder.clear();
     this.#started = null;
   }
@@ -137,6 +137,7 @@ export class GuardedProxy implements ProxyProcess {
       await this.start(table, until, interruption);
     }
     this.#table = table;
+    if (this.#started?.kind === "haproxy") await this.#hashHelper.follow(table);
     const faults = await this.#program.apply(table);
     return [...faults, ...(await this.#virtualAddress.keep(virtual))];
   }
@@ -153,8 +154,9 @@ export class GuardedProxy implements ProxyProcess {
   }
 
   async draining(): ReturnType<Proxy["draining"]> {
-    // The entrance polls this method, so this is where a keepalived that has ended is started again.
+    // The entrance polls this method, so this is where a helper that has ended is started again.
     await this.#virtualAddress.keep(this.#table?.settings.virtual);
+    if (this.#started?.kind === "haproxy") await this.#hashHelper.keep();
     return this.#program.draining();
   }
 

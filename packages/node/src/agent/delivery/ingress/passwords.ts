@@ -19,11 +19,14 @@ const usersMax = 100;
 const hashCharsMin = 27;
 /** What htpasswd writes. */
 const passwordHash = /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/;
+/** What LDAP's tools write. These count only at the length of a hash, so that a short password with braces stays one. */
+const directoryHash = /^\{(?:S?SHA\d*|S?MD5|CRYPT|ARGON2|PBKDF2[\w-]*)\}/;
 /** Caddy's bcrypt has the cost 14, and takes over a second. Each further step doubles that. */
 const supportedHashes = [
   /^\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}$/,
   /^\$(?:apr)?1\$[./A-Za-z0-9]{1,8}\$[./A-Za-z0-9]{22}$/,
   /^\{SHA\}[+/A-Za-z0-9]{27}=$/,
+  /^\{SSHA\}[+/A-Za-z0-9]{28,128}={0,2}$/,
 ];
 
 /** `token`: the Base64 after "Basic" in the header Authorization. */
@@ -57,5 +60,5 @@ function parseHashedUser(line: string): HashedUser | undefined {
   if (written.length < hashCharsMin && !passwordHash.test(written)) return undefined;
   // Older Caddyfiles have bcrypt in Base64, and the labels of a Compose file have each $ twice.
   const plain = /^JDJ[A-Za-z0-9+/]{77}$/.test(written) ? atob(written) : written.trim().replaceAll("$$", "$");
-  return passwordHash.test(plain) ? { user: user.trim(), hash: plain } : undefined;
+  return passwordHash.test(plain) || directoryHash.test(plain) ? { user: user.trim(), hash: plain } : undefined;
 }

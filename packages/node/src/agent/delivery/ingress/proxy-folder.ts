@@ -14,7 +14,7 @@ import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/lau
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
 import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
 
-export type GroupName = "proxy" | "keepalived";
+export type GroupName = "proxy" | "keepalived" | "hashes";
 
 const pollMs = 10;
 const pollMsMax = 500;
@@ -88,6 +88,7 @@ export class ProxyFolder {
   async clear(): Promise<void> {
     await this.releaseAddress();
     await this.end("proxy", 0);
+    await this.end("hashes", 0);
     if (this.exists) rmSync(this.path, { recursive: true, force: true });
   }
 

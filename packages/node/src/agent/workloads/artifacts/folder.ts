@@ -67,10 +67,10 @@ export class ArtifactFolder {
   }
 
   /** Rejects with {@link NoRoom} unless so many more bytes leave the disk's reserve free. */
-  async expectRoom(bytes: number): Promise<void> {
+  async expectRoom(bytes: number, reserves = 1): Promise<void> {
     await mkdir(this.path, { recursive: true });
     const { bavail, blocks, bsize } = await statfs(this.path);
-    const reserve = Math.min(reserveBytesMax, (blocks * bsize) / 10);
+    const reserve = reserves * Math.min(reserveBytesMax, (blocks * bsize) / 10);
     if (bavail * bsize - bytes >= reserve) return;
     throw new NoRoom(
       `no room in ${this.path}: ${mib(bytes)} are needed, ${mib(bavail * bsize)} are free, and ${mib(reserve)} stay in reserve`,

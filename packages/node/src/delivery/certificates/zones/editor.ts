@@ -1,11 +1,12 @@
 /** What the DNS challenge needs of a zone, and the client that the providers' APIs share. */
-import { setTimeout as sleep } from "node:timers/promises";
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import { baseFault } from "@aether/cloud/internal/http/endpoints";
 import { exchange } from "@aether/cloud/internal/http/outbound";
 import type { ChallengeRecord } from "@aether/core/internal/delivery/certificate/zone-events";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { systemClock } from "@aether/cloud/internal/contract/clock";
+import { repeatWhile } from "@aether/cloud/internal/http/retry";
 
 /** A wildcard and its apex have their records at one name, so only the one value is added or removed. Each call may be repeated. */
 export interface ZoneEditor {
@@ -26,24 +27,22 @@ export class ProviderFault extends Error {
 
 /** The lowest that both providers take. */
 export const hostedTtlSeconds = 60;
-const retryPausesMs = [1_000, 3_000, 9_000];
+const pacing = {
+  clock: systemClock,
+  random: Math.random,
+  policy: { triesMax: 5, withinMs: 60_000, firstMs: 1_000, longestMs: 8_000 },
+};
 const limits = { withinMs: 15_000, bytesMax: 1024 * 1024 };
 
 /** Repeats a whole step and not its last request, because a request without an answer may have had its effect. */
-export async function withRetries<A>(step: () => Promise<A>, signal: AbortSignal): Promise<A> {
-  for (const pauseMs of retryPausesMs) {
-    try {
-      return await step();
-    } catch (error) {
-      if (!(error instanceof ProviderFault && isTransient(error))) throw error;
-    }
-    await sleep(pauseMs, undefined, { signal });
-  }
-  return step();
-}
+export const repeatStep = <A>(step: () => Promise<A>, signal: AbortSignal): Promise<A> =>
+  repeatWhile(pacing, isTransient, signal, step);
 
-const isTransient = ({ status }: ProviderFault): boolean =>
-  status === undefined || status >= 500 || [409, 423, 429].includes(status);
+function isTransient(failure: unknown): boolean {
+  if (!(failure instanceof ProviderFault)) return false;
+  const { status } = failure;
+  return status === undefined || status >= 500 || [409, 423, 429].includes(status);
+}
 
 /** `AETHER_<PROVIDER>_ENDPOINT` replaces `vendorUrl`. No message quotes the token: viewers read why a certificate has failed. */
 export function providerClient(provider: string, vendorUrl: string, secret: string, signal: AbortSignal) {

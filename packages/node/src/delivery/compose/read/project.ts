@@ -47,6 +47,8 @@ export interface Project {
   /** All that were read. */
   readonly envFiles: ReadonlySet<string>;
   readonly warnings: readonly ComposeFault[];
+  /** The first key whose value uses a variable that is not set. */
+  readonly firstUnset?: string | undefined;
 }
 
 /** Of `include` and `extends`, which may form a circle. */
@@ -72,7 +74,7 @@ export function readProject(request: Request, computer: Computer): Project {
     return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
   });
   refuseTooManyChosen((child(root, "services") ?? root).place, services.length);
-  const { uses, warnings } = reader;
+  const { uses, warnings, firstUnset } = reader;
   return {
     name,
     folder,
@@ -83,6 +85,7 @@ export function readProject(request: Request, computer: Computer): Project {
     uses,
     envFiles: reader.envFiles,
     warnings,
+    firstUnset,
   };
 }
 
@@ -121,6 +124,7 @@ function toEnvFile(entry: Node): EnvFile {
 
 class Reader {
   readonly warnings: ComposeFault[] = [];
+  firstUnset: string | undefined;
   readonly envFiles = new Set<string>();
   readonly uses = new VariableUses();
   readonly #computer: Computer;
@@ -273,6 +277,7 @@ class Reader {
 
   /** Nobody reads a warning before a commit is applied, and an empty password may open a database to all. */
   #requireSet({ firstUnset }: EnvFiles, place: Place): void {
+    this.firstUnset ??= firstUnset;
     if (firstUnset === undefined || this.#computer.commit === undefined) return;
     throw new ComposeFault(
       place,

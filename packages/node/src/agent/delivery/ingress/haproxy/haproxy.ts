@@ -25,7 +25,6 @@ import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type F
 import { poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
 import { hashScript, hashScriptFile } from "./gate-rules.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
-import { HashSocket } from "./hash-socket.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
@@ -64,7 +63,6 @@ export class Haproxy implements ProxyProgram {
   readonly #api: RuntimeApi;
   readonly #pools: Pools;
   readonly #certificates: HaproxyCertificates;
-  readonly #hashSocket: HashSocket;
   /** The worker's servers and maps. Null after a failure and in a new agent; they are then read from HAProxy. */
   #state: WorkerState | null = null;
   #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string>; readonly table: ProxyTable } | null = null;
@@ -76,10 +74,7 @@ export class Haproxy implements ProxyProgram {
     this.#api = new RuntimeApi(folder);
     this.#pools = new Pools(folder);
     this.#certificates = new HaproxyCertificates(folder, this.#api);
-    this.#hashSocket = new HashSocket(folder);
   }
-
-  close = (): void => this.#hashSocket.close();
 
   async prepare(table: ProxyTable): Promise<readonly string[]> {
     const { frame, layout } = await this.#plan(table);
@@ -103,7 +98,6 @@ export class Haproxy implements ProxyProgram {
   async apply(table: ProxyTable): Promise<readonly string[]> {
     const { frame, layout, faults } = await this.#plan(table);
     this.#pools.save();
-    await this.#hashSocket.follow(table);
     if (!isDeepStrictEqual(frame, this.#pools.frame)) await this.#reload(table, frame, layout);
     const { commands, next } = changesTo(this.#state ?? (await this.#readState()), layout);
     this.#state = null;

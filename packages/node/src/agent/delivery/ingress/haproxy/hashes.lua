@@ -1,12 +1,12 @@
--- HAProxy's action that has the agent check a password against a hash (hash-socket.ts). It sets txn.verdict to right, wrong or busy.
--- Right passwords are remembered by their digests, so their visitors do not need the agent again. A changed secret is another gate.
+-- HAProxy's action that has a helper check a password against a hash (hash-socket.ts). It sets txn.verdict to right, wrong or busy.
+-- Right passwords are remembered by their digests, so their visitors do not need the helper again. A changed secret is another gate.
 -- luacheck: read globals core
 
 local remembered = {}
 local count = 0
 local count_max = 10000
 
-local function ask_agent(question)
+local function ask_helper(question)
   local socket = core.tcp()
   socket:settimeout(60)
   local verdict = socket:connect("unix@hashes.sock") and socket:send(question .. "\n") and socket:receive("*l")
@@ -21,7 +21,7 @@ local function check(txn)
   local key = gate .. txn:get_var("txn.login")
   if remembered[key] then return "right" end
 
-  local verdict = ask_agent(gate .. " " .. token .. " " .. (txn.f:req_fhdr("x-real-ip") or ""))
+  local verdict = ask_helper(gate .. " " .. token .. " " .. (txn.f:req_fhdr("x-real-ip") or ""))
   if verdict ~= "right" then return verdict end
   if count >= count_max then
     remembered = {}

@@ -31,6 +31,7 @@ it.each<readonly [string, string]>([
 it.each([
   "$2y$05$short",
   "$6$salt$hash",
+  `{SSHA256}${"A".repeat(48)}`,
   "$argon2id$v=19$x",
   bcrypt.hash.replace("05", "15"),
   `${apache.hash},bob:${apache.hash}`,

@@ -1,7 +1,8 @@
-/** The hashes of htpasswd: bcrypt, MD5-crypt under Apache's name and its own, and SHA-1. */
+/** The hashes of htpasswd: bcrypt, MD5-crypt under Apache's name and its own, and SHA-1 with or without a salt. */
 import { hash, timingSafeEqual } from "node:crypto";
 import { compareSync } from "bcryptjs";
 
+const sha1Bytes = 20;
 const alphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 /** The order in which MD5-crypt prints the bytes of its digest. */
 const byteGroups = [[0, 6, 12], [1, 7, 13], [2, 8, 14], [3, 9, 15], [4, 10, 5], [11]];
@@ -11,10 +12,17 @@ const md5 = (...parts: readonly Buffer[]): Buffer => hash("md5", Buffer.concat(p
 /** `stored` has passed `parseCredentials`. This can take seconds. */
 export function matchesHash(password: string, stored: string): boolean {
   if (stored.startsWith("$2")) return compareSync(password, stored);
+  if (stored.startsWith("{SSHA}")) return matchesSaltedSha1(password, Buffer.from(stored.slice("{SSHA}".length), "base64"));
   const computed = stored.startsWith("{SHA}")
     ? `{SHA}${hash("sha1", password, "base64")}`
     : md5Crypt(Buffer.from(password), stored);
   return timingSafeEqual(Buffer.from(computed), Buffer.from(stored));
+}
+
+/** `stored` is the digest and then the salt. */
+function matchesSaltedSha1(password: string, stored: Buffer): boolean {
+  const salted = Buffer.concat([Buffer.from(password), stored.subarray(sha1Bytes)]);
+  return timingSafeEqual(hash("sha1", salted, "buffer"), stored.subarray(0, sha1Bytes));
 }
 
 /** Hashes the password with the scheme and the salt of `stored`. */

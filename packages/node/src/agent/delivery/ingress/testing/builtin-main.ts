@@ -1,5 +1,7 @@
 /** The built-in proxy without the rest of `aetherd`. */
 import { serveBuiltinProxy } from "../builtin/server.ts";
+import { hashesFlag } from "../guard.ts";
+import { serveHashSocket } from "../haproxy/hash-socket.ts";
 
-await serveBuiltinProxy();
+await (process.argv.includes(hashesFlag) ? serveHashSocket() : serveBuiltinProxy());
 process.exit(0);

@@ -1,0 +1,38 @@
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { thisComputer } from "../../delivery/compose/computer.ts";
+import { prepareProject } from "../../delivery/compose/deploy.ts";
+import { readInput } from "../../delivery/compose/load.ts";
+import { projectWith } from "../../delivery/compose/testing/folder.ts";
+import type { MadePlan } from "../plan.ts";
+import { requireProposable } from "./create.ts";
+
+/** Checks the plan of a project with this service, and returns what is printed. */
+async function propose(keys: string, reasons: readonly string[] = []): Promise<string> {
+  const compose = `name: shop\nservices:\n  web: { image: "site:1", ${keys} }\n`;
+  const folder = projectWith({ "compose.yaml": compose, "data/PG_VERSION": "17", "web.env": "PASSWORD=${UNSET}" });
+  const named = { files: [join(folder, "compose.yaml")], envFiles: [], profiles: [], unread: [] };
+  let printed = "";
+  const shell = { err: (text: string): void => void (printed += text), inIsTerminal: false } as Shell;
+  const project = prepareProject(readInput(named, thisComputer({}), {}), shell, () => false);
+  const plan = {
+    changes: [{ kind: "application", name: "shop", deployments: ["web.1"] }],
+    fit: { waiting: [{ name: "web", reasons }] },
+  };
+  await requireProposable({ plan, projects: [project], changedSecrets: [] } as unknown as MadePlan, false);
+  return printed;
+}
+
+it("a project is proposed only if a node has its port free", async () => {
+  expect(await propose('ports: ["9100:80"]')).toBe("");
+  await expect(propose('ports: ["9100:80"]', ["port: 9100/tcp is in use"])).rejects.toThrow("no node has the ports of web free");
+});
+
+it("the author is warned of a folder that would start empty", async () => {
+  expect(await propose('volumes: ["./data:/data"]')).toMatch(/will find them empty:.*data/s);
+});
+
+it.for(['environment: { PASSWORD: "${UNSET}" }', "env_file: web.env"])("a variable that is not set stops it: %s", (keys) =>
+  expect(propose(keys)).rejects.toThrow("PASSWORD uses a variable that is not set"),
+);

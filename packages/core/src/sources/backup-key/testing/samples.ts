@@ -1,0 +1,3 @@
+import { BackupKeyRecorded } from "../events.ts";
+
+export const samples = [BackupKeyRecorded.of("shop/restic", {})];
