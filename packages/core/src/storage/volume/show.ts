@@ -24,6 +24,8 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
+  // A scope does not see the workload of a removed service, and its next deployment must know who wrote the data.
+  const wholeWorld = world.confinement?.whole ?? world;
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted, leftovers } = row;
   const rival = findRival(world, volume);
   const usedBytes = usedBytesOf(world, volume);
@@ -60,9 +62,9 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     leftovers,
     ...(row.location !== undefined && { location: row.location }),
     ...(rival && { rival: rival.node }),
-    workload: workloadOfVolume(world, id),
+    workload: workloadOfVolume(wholeWorld, id),
     ...(row.shortName !== undefined && { users: usersOfVolume(world, id).map((user) => user.id) }),
-    ...showLastHostName(world, volume),
+    ...showLastHostName(wholeWorld, volume),
     readers: readersOf(world, volume).map((each) => each.id),
     ...(isStandalone(id) && { standalone: showStandalone(world, volume) }),
     ...showSpareCopy(world, id),

@@ -1,3 +1,6 @@
+import { showVolume } from "@aether/core/internal/storage/volume/show";
+import { volumes as volumeTable } from "@aether/core/internal/storage/volume/state";
+import { confineWorld } from "@aether/core/internal/workloads/scope/confined-world";
 import { expect, it } from "vitest";
 import { siteAtLevel } from "../../../delivery/deployments/testing/site.ts";
 import { readClusterState } from "./cluster-state.ts";
@@ -15,4 +18,8 @@ it.each([
   await site.pass(60_000);
   const { volumes } = readClusterState(site.world, { name: "blog", tenant: undefined });
   expect(volumes).toMatchObject([{ writerNames: expect.arrayContaining(["queue"]), lastHostName: "rabbit" }]);
+
+  const scoped = confineWorld(site.world, { applications: ["blog"] });
+  const shown = Array.from(scoped.all(volumeTable), (volume) => showVolume(scoped, volume, site.clock.now()));
+  expect(shown).toMatchObject([{ workload: "blog-queue", lastHostName: "rabbit" }]);
 });
