@@ -5,10 +5,12 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import type { Converted } from "@aether/node/internal/delivery/compose/convert/blueprint";
 
 export async function confirmEmptyStart(
-  { name, emptied }: Pick<Converted, "name" | "emptied">,
+  { name, emptied, hostNameDoubts }: Pick<Converted, "name" | "emptied" | "hostNameDoubts">,
   shell: Shell,
   isAgreed: boolean,
 ): Promise<void> {
+  for (const service of hostNameDoubts)
+    await confirmOnTerminal(shell, `This starts ${name}/${service} without its hostname, so it may not find its data`, isAgreed);
   if (emptied.length === 0) return;
   const lines = emptied.map(({ folder, why }) => printable(`  ${folder}: ${why}`));
   const finding = ["these have files that are not uploaded, so their services will find them empty:", ...lines].join("\n");

@@ -62,7 +62,12 @@ async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<
   const shell = { env: {}, err: () => undefined } as unknown as Shell;
   const read = readComposeBlueprint(call, shell, {}, async () => new Map());
   const { services, warnings } = await read.forCluster(playCluster(cluster), cluster.tenant);
-  return { web: services[0]!.workload.file, routes: services[0]!.content.routes, told: warnings.join("\n") };
+  /** On a terminal, the answer is no. */
+  async function confirm(inIsTerminal: boolean): Promise<void> {
+    Object.assign(shell, { inIsTerminal, ask: async () => "n" });
+    await read.confirmEmptyStart();
+  }
+  return { web: services[0]!.workload.file, routes: services[0]!.content.routes, told: warnings.join("\n"), confirm };
 }
 
 describe("network_mode: host", () => {
@@ -264,9 +269,18 @@ describe("hostname, over the volume of a removed service,", () => {
     expect((await deployWeb(keys, { ...removed, hostname: "rabbit" })).web.hostname).toBe("rabbit");
   });
 
-  it("needs a decision if nothing is known of that service", async () => {
+  it("is left out with a warning, and a question on a terminal, if nothing is known of that service", async () => {
     const purged = { ...removed, state: "purged" } as const;
-    await expect(deployWeb(keys, purged)).rejects.toThrow("under another host name");
+    const { web, told, confirm } = await deployWeb(keys, purged);
+    expect(web.hostname).toBeUndefined();
+    expect(told).toContain("under another host name");
+    await confirm(false);
+    await expect(confirm(true)).rejects.toThrow("not confirmed");
     expect((await deployWeb(`${keys}, x-aether: { hostname: rabbit }`, purged)).web.hostname).toBe("rabbit");
   });
+});
+
+it("a variable that is not set is named once, unless it may be a part of a password", async () => {
+  const { told } = await deployWeb('environment: { A: "${DB_PASSW}", B: "x${DB_PASSW}", C: "pa$HUSH", D: "pa${hUsh}" }', {});
+  expect(told.match(/set \w+ in .env/g)).toEqual(["set DB_PASSW in .env", "set it in .env", "set it in .env"]);
 });

@@ -58,6 +58,8 @@ export class EnvFiles {
   readonly warnings = new Set<string>();
   /** The first text that has used a variable which is not set. */
   firstUnset: string | undefined;
+  /** The variables that were not set. Null stands for those not written as `${CAPITALS}`, which may be a part of a password. */
+  readonly unsetNames = new Set<string | null>();
   readonly #values = new Map<string, string>();
   #chars = 0;
   readonly #env: ReferenceSources["env"];
@@ -169,6 +171,7 @@ export class EnvFiles {
         // The variable is not named: it may be the rest of a password with a $.
         if (!isSet && operator === undefined) {
           this.firstUnset ??= owner;
+          this.unsetNames.add(/^[A-Z][A-Z\d_]+$/.test(braced ?? "") ? name : null);
           this.warnings.add(`${owner} uses a variable that is not set, which counts as empty; set it, ${literally}`);
         }
         if (!isSet && operator === "?")

@@ -51,6 +51,7 @@ export interface Converted {
   readonly secrets: readonly WantedSecret[];
   readonly passwords: ReadonlyMap<string, string>;
   readonly emptied: readonly EmptiedFolder[];
+  readonly hostNameDoubts: ReadonlySet<string>;
   /** What in the Compose file a line of the text comes from. */
   readonly originOf: (line: number) => Place;
 }
@@ -125,7 +126,8 @@ export function convertProject(
   const rendered = render(project, top, tables, dependencies.jobs);
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  return { name, notes, secrets: listSecrets(c), passwords: c.passwords, emptied: [...c.emptied.values()], ...rendered };
+  const { passwords, hostNameDoubts } = c;
+  return { name, notes, secrets: listSecrets(c), passwords, hostNameDoubts, emptied: [...c.emptied.values()], ...rendered };
 }
 
 function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {

@@ -79,6 +79,8 @@ export class Conversion {
   readonly passwords = new Map<string, string>();
   /** By their paths. */
   readonly emptied = new Map<string, EmptiedFolder>();
+  /** The services whose kept data has an unknown host name. */
+  readonly hostNameDoubts = new Set<string>();
   /** The folder of the blueprint. */
   readonly #target: string;
   /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */

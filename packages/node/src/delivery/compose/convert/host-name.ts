@@ -17,7 +17,11 @@ export function convertHostName(c: Conversion, service: Node, name: string, dest
   const override = `add x-aether: {hostname: ${hostname}}`;
   if (earlier === "unknown") {
     const message = `${name} has a volume from before, whose data may be stored under another host name`;
-    c.note("refused", place, message, `if Aether 0.7.0 or earlier first deployed it, remove hostname; otherwise ${override}`);
+    const remedy = `if Aether 0.7.0 or earlier first deployed it, remove hostname; otherwise ${override}`;
+    c.hostNameDoubts.add(name);
+    // Nobody reads a warning before a commit is applied.
+    if (c.computer.commit === undefined) c.note("changed", place, `${message}, so hostname is left out`, remedy);
+    else c.note("refused", place, message, remedy);
     return {};
   }
   const message = `${place.key} is left out, since the service has run under another name, which its data may have`;

@@ -129,6 +129,7 @@ class Reader {
   readonly uses = new VariableUses();
   readonly #computer: Computer;
   readonly #secrets: readonly string[];
+  readonly #warnedNames = new Set<string>();
   #room = filesMax;
 
   constructor(computer: Computer, secretVariables: Computer["env"] = {}) {
@@ -210,12 +211,19 @@ class Reader {
         'if it is no secret, commit it in .env; else put it into environment, and let a shell read "$$NAME"',
       );
     this.#requireSet(expander, place);
-    if (expander.warnings.size > 0) {
-      const message = `${place.key} uses a variable that is not set, which counts as empty`;
-      this.warnings.push(new ComposeFault(place, message, "set it in .env, or write $$ for a plain $"));
-    }
+    for (const name of expander.unsetNames) this.#warnOfUnset(name, place);
     this.uses.record(place, text, expanded, variables);
     return expanded;
+  }
+
+  /** A variable that can be named gets one warning, at its first use. */
+  #warnOfUnset(name: string | null, place: Place): void {
+    if (name !== null) {
+      if (this.#warnedNames.has(name)) return;
+      this.#warnedNames.add(name);
+    }
+    const message = `${place.key} uses a variable that is not set, which counts as empty`;
+    this.warnings.push(new ComposeFault(place, message, `set ${name ?? "it"} in .env, or write $$ for a plain $`));
   }
 
   /** Each document of a file is laid over those before it, as a further file would be. */
