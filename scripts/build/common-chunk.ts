@@ -18,6 +18,7 @@ const commonModules: readonly string[] = [
   "base/placement/read.ts",
   "base/placement/text.ts",
   "workloads/workload/with-workloads.ts",
+  "../../core/src/monitoring/finding/shown-state.ts",
 ];
 
 /** Their commands run only once the whole table of commands is loaded (everyday-commands.ts), so that table stays in one piece too. */
