@@ -25,8 +25,11 @@ const deployWithoutGit: Move = { ...deploy, when: (application) => isWebUp(appli
 
 const deployBad = (fault: "web" | "migrate"): Move => ({
   when: isWebUp,
-  // The manual does not say whether a rollback after a failed release goes back further.
-  expect: (application) => (application.previousRelease = null),
+  expect(application) {
+    // The manual does not say whether a rollback after a failed release goes back further.
+    application.previousRelease = null;
+    application.hasFailedMigration = fault === "migrate";
+  },
   run: (scene) => operator.deploy(scene, { fault }),
 });
 
@@ -49,6 +52,7 @@ const start: Move = {
   when: (application) => isDeployed(application) && application.stopped !== "nothing",
   expect(application) {
     application.stopped = "nothing";
+    if (application.isReleaseQueued) application.hasFailedMigration = false;
     application.isReleaseQueued = false;
   },
   run: ({ aether, name }) => aether(`app start ${name}`),

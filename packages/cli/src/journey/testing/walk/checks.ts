@@ -154,9 +154,14 @@ export class Checks {
   #health({ away, applications }: Model): Promise<void> {
     // Without its database, web answers with errors.
     const rightAlarm = applications.some(({ stopped }) => stopped === "database") ? "route-failing" : undefined;
+    const rightWarnings = new Set(
+      applications.filter((each) => each.hasFailedMigration).map(({ settings }) => `job ${settings.name}/migrate has failed`),
+    );
     return eventually(patienceMs, pollMs, async () => {
       const { reasons } = await this.#nodes.get<{ reasons: { rule: string; severity: string; summary: string }[] }>("verdict");
-      const relevant = reasons.filter(({ rule }) => !loadRules.test(rule) && rule !== rightAlarm);
+      const relevant = reasons.filter(
+        ({ rule, summary }) => !loadRules.test(rule) && rule !== rightAlarm && !rightWarnings.has(summary),
+      );
       if (away === "dead" && relevant.length === 0) throw new Fault("health misses a dead node", "");
       const alarm = relevant.find(({ rule, severity }) => severity === "critical" || /^(workload|member|node)-/.test(rule));
       if (away === "none" && alarm !== undefined)

@@ -42,6 +42,8 @@ export interface Application {
   stopped: "nothing" | "worker" | "database" | "all";
   /** A release that was deployed while all was stopped waits for its migration. */
   isReleaseQueued: boolean;
+  /** The job counts as failed until a release runs it again. */
+  hasFailedMigration: boolean;
   previousRelease: number | null;
   followsGit: boolean;
   /** Whether the nightly job has run, which makes its volume. */
@@ -93,6 +95,7 @@ export const newApplication = (owner: string): Application => ({
   settings: { name: owner, databaseName: "db", release: 0, instances: 1, key: 0 },
   stopped: "nothing",
   isReleaseQueued: false,
+  hasFailedMigration: false,
   previousRelease: null,
   followsGit: false,
   hasReports: false,
@@ -145,6 +148,7 @@ export function release(application: Application, { period }: Model): void {
   application.previousRelease = application.presence === "deployed" ? application.settings.release : null;
   application.presence = "deployed";
   application.isReleaseQueued = application.stopped === "all";
+  if (!application.isReleaseQueued) application.hasFailedMigration = false;
   change(application, { release: period });
 }
 
@@ -152,6 +156,7 @@ export function remove(application: Application): void {
   application.presence = "removed";
   application.stopped = "nothing";
   application.isReleaseQueued = false;
+  application.hasFailedMigration = false;
   application.followsGit = false;
 }
 
