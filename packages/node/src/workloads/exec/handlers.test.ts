@@ -31,9 +31,10 @@ async function listen(upgrade: (req: IncomingMessage, socket: Duplex, head: Buff
 
 it("a member takes 512 streams, and another when one has closed", async () => {
   const [logs] = accessHandlers();
+  const withoutGrants = { grantKeyOf: () => undefined };
   const served: Promise<unknown>[] = [];
   const dial = await listen((req, socket, head) => {
-    const outcome = Promise.resolve(logs?.serve(undefined as never, { req, socket, head } as never));
+    const outcome = Promise.resolve(logs?.serve(withoutGrants as never, { call: {}, req, socket, head } as never));
     served.push(outcome.then((no) => isRefusal(no) && no.reason === "too_many" && socket.end("HTTP/1.1 429 Full\r\n\r\n")));
   });
   const first = await dial();
