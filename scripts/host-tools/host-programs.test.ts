@@ -14,7 +14,7 @@ const coreutils =
   readlink realpath rm rmdir sha256sum sleep sort stat stty sync tail tee timeout touch tr truncate uname wc`.split(/\s+/);
 
 /** What stands before a program's name in a call. The first word for restic is a command of restic. */
-const takesProgram = String.raw`(?<!\.)\b(?:runTool|runToEnd|runToEndSync|spawn|execFile|tool)\(`;
+const takesProgram = String.raw`(?<!\.)\b(?:runTool|runToEnd|runToEndSync|spawn|execFile|tool|host\.run)\(`;
 const takesWords = String.raw`(?<!(?:[rR]estic\)?|this|\s)\.)\b(?:run|runChecked|runProgram)\((?:\w+, )?\[`;
 const starter = String.raw`(?:${takesProgram}|${takesWords})\s*"(?:/[\w/]+/)?`;
 const programs = new Set([...code.matchAll(new RegExp(String.raw`${starter}([a-z][\w-]*)"`, "g"))].map(([, name = ""]) => name));
