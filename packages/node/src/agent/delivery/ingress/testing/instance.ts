@@ -90,10 +90,15 @@ export function get(options: RequestOptions, body?: string, send = request): Pro
   });
 }
 
+/** The kernel may offer a port again before the test has begun to listen on it. */
+const givenPorts = new Set<number>();
+
 export async function freePort(): Promise<number> {
   const server = createTcpServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   await once(server.close(), "close");
+  if (givenPorts.has(port)) return freePort();
+  givenPorts.add(port);
   return port;
 }
