@@ -1,4 +1,5 @@
-import { connect } from "node:net";
+import { rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
 
 /** A proxy that is silent for so long counts as hung. */
 export const answerMs = 10_000;
@@ -16,4 +17,13 @@ export function exchange(path: string, request: string): Promise<string> {
     socket.on("error", reject).on("close", () => resolve(answer));
     socket.end(`${request}\n`);
   });
+}
+
+/** A helper's side of `exchange`: each connection makes it apply its table again, and is answered with the faults. */
+export function serveControlSocket(path: string, applyAgain: () => Promise<readonly string[]>): void {
+  rmSync(path, { force: true });
+  createServer({ allowHalfOpen: true }, (socket) => {
+    socket.on("error", () => undefined).resume();
+    void applyAgain().then((faults) => socket.end(JSON.stringify(faults)));
+  }).listen(path);
 }

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/internal/kernel/address";
+import { serveControlSocket } from "../../ingress/control-socket.ts";
 import { listenFault } from "../../ingress/free-port.ts";
 import {
   bindsSourceFile,
@@ -35,15 +36,12 @@ export async function serveRelay(): Promise<void> {
   let applied = relay.apply(forwards);
   const applyAgain = () => (applied = applied.then(() => relay.apply(read().forwards)));
   for (const ability of [bindsSourceFile, heedsReportsFile]) writeFileSync(ability, String(process.pid));
-  for (const path of [controlSocket, trafficSocket]) rmSync(path, { force: true });
+  rmSync(trafficSocket, { force: true });
   createServer((socket) => {
     socket.on("error", () => undefined).resume();
     socket.end(JSON.stringify(relay.counters.readings()));
   }).listen(trafficSocket);
-  createServer({ allowHalfOpen: true }, (socket) => {
-    socket.on("error", () => undefined).resume();
-    void applyAgain().then((faults) => socket.end(JSON.stringify(faults)));
-  }).listen(controlSocket);
+  serveControlSocket(controlSocket, applyAgain);
   while (existsSync(dataDir)) {
     await new Promise((resume) => setTimeout(resume, pollMs));
     if ((await applied).length > 0) await applyAgain();

@@ -5,10 +5,10 @@
  * 2. a service's name gets its lasting address from the table;
  * 3. other names go to the node's resolvers, unless the client has no internet.
  */
-import { existsSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { controlSocket, tableFile } from "../../addresses/table.ts";
+import { serveControlSocket } from "../../ingress/control-socket.ts";
 import { listenFault } from "../../ingress/free-port.ts";
 import { Forwarder } from "../forwarder.ts";
 import { listen, type Answer, type Listener } from "../listener.ts";
@@ -44,12 +44,10 @@ export async function serveDnsProxy(): Promise<void> {
     }
   };
   let applied = apply();
-  rmSync(controlSocket, { force: true });
-  createServer({ allowHalfOpen: true }, (socket) => {
-    socket.on("error", () => undefined).resume();
+  serveControlSocket(controlSocket, () => {
     applied = applied.then(apply);
-    void applied.then((faults) => socket.end(JSON.stringify(faults)));
-  }).listen(controlSocket);
+    return applied;
+  });
   while (existsSync(table.dataDir)) await sleep(pollMs);
 }
 
