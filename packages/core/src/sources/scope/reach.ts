@@ -4,6 +4,7 @@ import type { AccessScope } from "../../identity/scope/patterns.ts";
 import type { Reach } from "../../identity/operator/routes.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World, Stored } from "../../kernel/world.ts";
+import { someOf } from "../../monitoring/alert/names.ts";
 import { listClaims, type Claim } from "./claims.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { listApplications, ownsVolume } from "../../workloads/scope/ownership.ts";
@@ -50,8 +51,7 @@ export function warnOfLeftovers(registry: Registry, world: World, scope: AccessS
 function warnOf(what: string, things: readonly Stored[]): readonly string[] {
   if (things.length === 0) return [];
   const ids = things.map(({ id }) => id).toSorted();
-  const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : "";
-  return [`this access includes ${what} ${ids.slice(0, namedMax).join(", ")}${more}`];
+  return [`this access includes ${what} ${someOf(ids, namedMax)}`];
 }
 
 const listTexts = (claims: readonly Claim[]): readonly string[] => [...new Set(claims.map(({ text }) => text))];
