@@ -23,9 +23,9 @@ async function deployed(): Promise<Shop> {
   return site;
 }
 
-async function addNode(site: Shop): Promise<void> {
-  site.join("a3");
-  site.reportAgent("a3", { level: 8 });
+async function addNode(site: Shop, name = "a3"): Promise<void> {
+  site.join(name);
+  site.reportAgent(name, { level: 8 });
   await site.pass(5_000);
 }
 
@@ -82,4 +82,38 @@ it("the last backup with all nodes is kept beside newer ones without one", async
   const newest = await site.backUp();
   await site.contact("a3", "reachable");
   expect(listKeptSets(site.world, "db.0.data", { last: 1 })).toEqual([newest, withAll]);
+});
+
+it("it is also kept while the node is away, and until a newer one has that node", async () => {
+  const site = await deployed();
+  await addNode(site);
+  const listKept = (volume: string) => listKeptSets(site.world, volume, { last: 1 });
+  const withAll = await site.backUp();
+  await site.contact("a3", "lost");
+  await site.pass(1_000);
+  const newest = await site.backUp();
+  expect(listKept("db.0.data")).toEqual([newest, withAll]);
+  expect(listKept("logs.a1.spool")).toEqual([newest, withAll]);
+  expect(listKept("logs.a3.spool")).toEqual([withAll]);
+
+  await site.contact("a3", "reachable");
+  await site.pass(20_000);
+  const afterReturn = await site.backUp();
+  expect(listKept("db.0.data")).toEqual([afterReturn]);
+});
+
+it("the last backup with an absent node outlasts the arrival of another, but not its own revocation", async () => {
+  const site = await deployed();
+  const listKept = () => listKeptSets(site.world, "db.0.data", { last: 1 });
+  await site.deploy(blueprint() + logs.replace('"a3"', '"a3", "a4"'));
+  await addNode(site);
+  await site.pass(60_000);
+  const withAbsent = await site.backUp();
+  await site.contact("a3", "lost");
+  await addNode(site, "a4");
+  const newest = await site.backUp();
+  expect(site.sets().volumes.map(({ volume }) => volume)).toContain("logs.a4.spool");
+  expect(listKept()).toEqual([newest, withAbsent]);
+  await site.order("RevokeAgent", "a3");
+  expect(listKept()).toEqual([newest]);
 });

@@ -5,7 +5,7 @@
 import { dayText } from "../../../kernel/text/day-text.ts";
 import type { World } from "../../../kernel/world.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
-import { listKnownSets, listMembers, scopeOfVolume, type KnownSet } from "./scope.ts";
+import { listKnownSets, listMembers, scopeOfVolume, type KnownSet, type Member } from "./scope.ts";
 
 type Rules = BackupPolicy["keep"];
 
@@ -27,15 +27,28 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
   const scope = scopeOfVolume(world, volume);
   if (scope === undefined || Object.keys(rules).length === 0) return [];
   const kept = [scope, { application: scope.application }].flatMap((each) => {
-    const { members } = listMembers(world, each);
-    const whole = listKnownSets(world, members).filter(({ missing }) => missing.length === 0);
+    const { members, absent } = listMembers(world, each);
+    const whole = listKnownSets(world, members, absent).filter(({ missing }) => missing.length === 0);
     const own = whole.filter(({ backups }) => backups.get(volume)?.madeFor === undefined);
-    // Newer sets may lack the volume of a node, and the job that tells of its failure is forgotten in time.
-    const hasNodeVolumes = members.some(({ isOfNode }) => isOfNode === true);
-    const lastWithAll = own.filter(({ backups }) => hasNodeVolumes && backups.size === members.length).slice(-1);
-    return [...applyRules(own, rules), ...lastWithAll].filter(({ backups }) => backups.has(volume));
+    return [...applyRules(own, rules), ...listLastWithNodes(own, members, absent)].filter(({ backups }) => backups.has(volume));
   });
   return [...new Set(kept.map(({ id }) => id))];
+}
+
+/**
+ * Newer sets may lack the volume of a node: it is away, or its job has failed and is forgotten. So the last set with all volumes stays.
+ * There may be none once another node has joined, so the last with all present volumes, and the last with each node's, stay too.
+ */
+function listLastWithNodes(
+  sets: readonly KnownSet[],
+  members: readonly Member[],
+  absent: readonly Member[],
+): readonly KnownSet[] {
+  const all = [...members, ...absent];
+  const ofNodes = all.filter(({ isOfNode }) => isOfNode === true);
+  if (ofNodes.length === 0) return [];
+  const groups = [all, members, ...ofNodes.map((member) => [member])];
+  return groups.flatMap((group) => sets.findLast(({ backups }) => group.every(({ volume }) => backups.has(volume))) ?? []);
 }
 
 /** Each rule keeps the last set of so many periods that have one. `sets` are oldest first. */

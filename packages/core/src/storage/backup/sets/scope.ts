@@ -2,6 +2,7 @@
  * The volumes that a set of an application, or of one of its services, consists of, and the sets that their catalogs know
  * (docs/internals/storage/volume-backups.md#sets). A set is no row: it is the backups that carry its id.
  */
+import { agentLifecycle, agents } from "../../../cluster/agent/state.ts";
 import { services, type Service } from "../../../delivery/application/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { applicationOfSpec, isApplicationVolume } from "../../../workloads/placement/volume-users.ts";
@@ -40,6 +41,8 @@ interface Membership {
   readonly unfilled: readonly Member[];
   /** The volumes that no backup policy covers, those of `per_node` that cannot take part now, and the disks of machines. */
   readonly leftOut: readonly string[];
+  /** Those of `leftOut` that are of `per_node`, and may take part again. */
+  readonly absent: readonly Member[];
 }
 
 /** What the catalogs of a scope's members know of one set. */
@@ -81,6 +84,7 @@ export function listMembers(world: World, scope: Scope, takesPart = isCovered): 
     members: covered.filter((member) => !isUnfilled(member)),
     unfilled: covered.filter(isUnfilled),
     leftOut: others.filter((member) => !isUnfilled(member)).map(({ volume }) => volume),
+    absent: others.filter(({ volume }) => takesPart(world, volume) && isOnActiveNode(world, volume)),
   };
 }
 
@@ -112,6 +116,11 @@ function isOnWorkingNode(world: World, volume: string): boolean {
   const spec = specOfVolume(world, volume);
   if (spec === undefined || world.get(volumes, volume)?.row.used !== true) return false;
   return isResponding(world, node) && mayKeepWork(world, node, spec.constraints);
+}
+
+function isOnActiveNode(world: World, volume: string): boolean {
+  const agent = world.get(agents, slotOf(volume))?.row;
+  return agent !== undefined && agentLifecycle(agent) === "active";
 }
 
 const hasFiles = (world: World, volume: string): boolean => specOfVolume(world, volume)?.template.kind !== "vm";
