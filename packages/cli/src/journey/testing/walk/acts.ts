@@ -3,7 +3,7 @@ import { volumeOf } from "./blueprint.ts";
 import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
 import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
-import { attachNewComputer, changeAddress, rebuildCluster } from "./loss-procedures.ts";
+import { attachNewComputer, changeAddress } from "./loss-procedures.ts";
 import * as expected from "./model.ts";
 import { type Application, type Model, type Store, isDeployed, isSettled } from "./model.ts";
 import { interrupted, overlapping, type Move } from "./move.ts";
@@ -11,7 +11,7 @@ import { plantedFaults } from "./planted-faults.ts";
 import * as operator from "./procedures.ts";
 import { killAsRehearsed } from "./rehearsal.ts";
 import { membersMax } from "./site.ts";
-import { deployByAssistant, deployByPipeline, deployByProposal } from "./team-procedures.ts";
+import { deployByAssistant, deployByPipeline, deployByProposal, rebuildWithPipeline } from "./team-procedures.ts";
 
 const always = (): boolean => true;
 const isWebUp = (application: Application): boolean => expected.shouldServe(application, "web");
@@ -150,7 +150,7 @@ const rebuild: Move = {
   isSlow: true,
   disturbsAll: true,
   expect: (_, model) => expected.rebuildCluster(model),
-  run: rebuildCluster,
+  run: rebuildWithPipeline,
 };
 
 export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {

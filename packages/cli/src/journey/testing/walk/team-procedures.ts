@@ -5,6 +5,7 @@ import { StdioClientTransport } from "@modelcontextprotocol/sdk/client/stdio.js"
 import { Assistant } from "../../../sources/mcp/testing/assistant.ts";
 import { formatBlueprint } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
+import { rebuildCluster } from "./loss-procedures.ts";
 import type { Scene } from "./move.ts";
 import { writeBlueprint } from "./procedures.ts";
 import type { Environment } from "./terminal.ts";
@@ -36,17 +37,38 @@ export function deployByAssistant(scene: Scene): Promise<void> {
   });
 }
 
-export async function deployByPipeline(scene: Scene): Promise<void> {
-  const { aether, site, name, after } = scene;
+export function deployByPipeline(scene: Scene): Promise<void> {
+  return withTrustRule(scene, async (logIn) => {
+    const environment = await logIn();
+    await scene.aether(`deploy ${writeBlueprint(scene, scene.after)} --wait`, { environment });
+    await expectOnlyOwnApplication(scene, environment);
+  });
+}
+
+/** A pipeline that the lost cluster has trusted logs in to the new one. */
+export function rebuildWithPipeline(scene: Scene): Promise<void> {
+  return withTrustRule(scene, async (logIn) => {
+    await rebuildCluster(scene);
+    await logIn();
+  });
+}
+
+/** An admin sets the rule and leaves, and the operator takes it over. `logIn` resolves with the environment of a job. */
+async function withTrustRule(scene: Scene, use: (logIn: () => Promise<Environment>) => Promise<void>): Promise<void> {
+  const { aether, site, name } = scene;
   const system = await startCiSystem();
   try {
-    const keep = { field: "command", variable: "login" };
+    const admin = await addPerson(scene, []);
     const claims = "--claim repository_id=74 --claim ref=refs/heads/main";
-    await aether(`operator trust set ci --issuer ${system.issuer} ${claims} --app ${name}`, { keep });
-    const environment = { ...system.jobEnvironment(), ...newComputer(scene) };
-    await aether(site.terminal.variables.get(keep.variable)!.replace(/^aether /, ""), { environment });
-    await aether(`deploy ${writeBlueprint(scene, after)} --wait`, { environment });
-    await expectOnlyOwnApplication(scene, environment);
+    await aether(`operator trust set ci --issuer ${system.issuer} ${claims} --app ${name}`, { environment: admin.environment });
+    await aether(`operator revoke ${admin.name}`);
+    await aether("operator trust resume ci --yes");
+    await use(async () => {
+      const { command } = await site.terminal.readJson<{ command: string }>("operator trust list");
+      const environment = { ...system.jobEnvironment(), ...newComputer(scene, "job") };
+      await aether(command.replace("aether ", "").replace("NAME", "ci"), { environment });
+      return environment;
+    });
     await aether("operator trust remove ci --yes");
   } finally {
     system.close();
@@ -59,18 +81,24 @@ async function approveProposalOf(
   rights: string,
   propose: (environment: Environment) => Promise<string>,
 ): Promise<void> {
-  const { aether, name, model } = scene;
-  // Each step has a new author, because a rebuilt cluster has none of the earlier ones.
-  const author = `author${model.period}`;
-  const environment = newComputer(scene);
-  await aether(`operator add ${author} ${rights} --app ${name} --file ${author}.pem`);
-  await aether(`context import ${author}.pem`, { environment });
-  await expectOnlyOwnApplication(scene, environment);
-  await aether(`proposal approve ${await propose(environment)} --yes`);
-  await aether(`operator revoke ${author}`);
+  const author = await addPerson(scene, [rights, `--app ${scene.name}`]);
+  await expectOnlyOwnApplication(scene, author.environment);
+  await scene.aether(`proposal approve ${await propose(author.environment)} --yes`);
+  await scene.aether(`operator revoke ${author.name}`);
 }
 
-const newComputer = ({ site, model }: Scene): Environment => ({ AETHER_HOME: `${site.terminal.folder}/home${model.period}` });
+/** Each step has a new person, because a rebuilt cluster has none of the earlier ones. */
+async function addPerson(scene: Scene, flags: readonly string[]): Promise<{ name: string; environment: Environment }> {
+  const name = `person${scene.model.period}`;
+  const environment = newComputer(scene, "person");
+  await scene.aether([`operator add ${name} --file ${name}.pem`, ...flags].join(" "));
+  await scene.aether(`context import ${name}.pem`, { environment });
+  return { name, environment };
+}
+
+const newComputer = ({ site, model }: Scene, user: string): Environment => ({
+  AETHER_HOME: `${site.terminal.folder}/home-${user}${model.period}`,
+});
 
 async function expectOnlyOwnApplication({ site, name }: Scene, environment: Environment): Promise<void> {
   const { services } = await site.terminal.readJson<{ services: { application: string }[] }>("app list", environment);
