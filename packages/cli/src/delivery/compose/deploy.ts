@@ -21,7 +21,7 @@ import { findingText, locateBlueprint, nameFiles, orRefuse, readInput } from "./
 export interface ComposeBlueprint extends Blueprint, Pick<ComposeInput["project"], "firstUnset"> {
   /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
   readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
-  /** Asks before a bound folder with files starts empty. Call it after `forCluster`. */
+  /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
   readonly confirmEmptyStart: (isAgreed?: boolean) => Promise<void>;
   /** Prints those that are new since the last deployment. Call it after `forCluster`. */
   readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;

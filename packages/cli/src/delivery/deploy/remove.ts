@@ -28,10 +28,11 @@ export const run: Run = (call, shell) =>
     const jobs = (isWhole ? named[0]?.jobs : undefined) ?? [];
     const stopped = [...named, ...jobs].map(nameCell<Pick<ServiceShown, "name" | "fullName">>(all, (each) => each.name));
     const removals = services.map((service) => RemoveService.unparsed(service, {}));
-    // The question below says what stops serving.
     const { volumes } = await readAllStakes(api, removals);
-    const shared = isWhole && named[1] !== undefined ? await orNull(readSharedStakes(api, named[1].application)) : null;
+    const mayShareVolumes = isWhole && named.length > 1;
+    const shared = mayShareVolumes ? await orNull(readSharedStakes(api, named[0]!.application)) : null;
     const unlisted = shared?.filter((stake) => volumes.every(({ volume }) => volume !== stake.volume)) ?? [];
+    // The question below says what stops serving.
     shell.err(stakesText({ volumes: [...volumes, ...unlisted], serving: [] }));
     await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
     for (const service of listUsersFirst(named)) await clientOf(api).applications.remove(service, once());
