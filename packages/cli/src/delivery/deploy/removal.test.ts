@@ -1,6 +1,7 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Api } from "../../base/context/api.ts";
-import { listUsersFirst, readSharedStakes } from "./removal.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { listUsersFirst, readSharedStakes, readSharedStakesOrWarn } from "./removal.ts";
 
 it("users are removed first, also where services use each other", () => {
   const services = [{ name: "db" }, { name: "api", uses: ["db", "web"] }, { name: "web", uses: ["api"] }];
@@ -16,4 +17,11 @@ it("the removal of an application names its shared volumes, with their last back
   const bytes = async () => [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
   const api = { bytes, call: async () => ({ backups: [{ at: 1 }, { at: 2 }] }) } as unknown as Api;
   expect(await readSharedStakes(api, "shop")).toMatchObject([{ fullName: "shop/uploads", effect: "unused", lastBackupAt: 2 }]);
+});
+
+it("it warns if the shared volumes cannot be read", async () => {
+  const api = { bytes: () => Promise.reject(new Failure(exit.rejected, "refused", "try again")) } as unknown as Api;
+  const err = vi.fn<(text: string) => void>();
+  expect(await readSharedStakesOrWarn(api, "shop", { err })).toEqual([]);
+  expect(err).toHaveBeenCalledWith(expect.stringContaining("the shared volumes of shop could not be read"));
 });

@@ -3,7 +3,9 @@ import type { ServiceShown } from "@aether/core/internal/delivery/application/sh
 import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
+import { orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 import { readCatalog } from "../../storage/volume/backup-api.ts";
 
 /** The cluster keeps a removed service running only for users whose removal it knows of already. */
@@ -16,6 +18,20 @@ export function listUsersFirst(services: readonly Pick<ServiceShown, "name" | "u
     return [...users.flatMap((user) => withUsers(user.name)), name];
   };
   return services.flatMap(({ name }) => withUsers(name));
+}
+
+/** A removal deletes no volume, so a failed read does not stop it. */
+export async function readSharedStakesOrWarn(
+  api: Api,
+  application: string,
+  shell: Pick<Shell, "err">,
+): Promise<readonly VolumeAtStake[]> {
+  const stakes = await orNull(readSharedStakes(api, application));
+  if (stakes !== null) return stakes;
+  shell.err(
+    `warning: the shared volumes of ${application} could not be read; any that it has stay, unused. See: aether volume list\n`,
+  );
+  return [];
 }
 
 /** The cluster previews one removal at a time, and none of those leaves a volume unused that several services share. */

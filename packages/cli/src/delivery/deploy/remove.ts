@@ -10,8 +10,7 @@ import { readServices, serviceOf, servicesNamed, withApplications } from "./targ
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
-import { orNull } from "../../base/placement/read.ts";
-import { listUsersFirst, readSharedStakes } from "./removal.ts";
+import { listUsersFirst, readSharedStakesOrWarn } from "./removal.ts";
 
 const patienceMs = 600_000;
 
@@ -30,8 +29,8 @@ export const run: Run = (call, shell) =>
     const removals = services.map((service) => RemoveService.unparsed(service, {}));
     const { volumes } = await readAllStakes(api, removals);
     const mayShareVolumes = isWhole && named.length > 1;
-    const shared = mayShareVolumes ? await orNull(readSharedStakes(api, named[0]!.application)) : null;
-    const unlisted = shared?.filter((stake) => volumes.every(({ volume }) => volume !== stake.volume)) ?? [];
+    const shared = mayShareVolumes ? await readSharedStakesOrWarn(api, named[0]!.application, shell) : [];
+    const unlisted = shared.filter((stake) => volumes.every(({ volume }) => volume !== stake.volume));
     // The question below says what stops serving.
     shell.err(stakesText({ volumes: [...volumes, ...unlisted], serving: [] }));
     await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
