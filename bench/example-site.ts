@@ -7,9 +7,15 @@ export const memberRoles = "[members]\nagents = true\nentrances = true\n";
 const clusterFile = `[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n${memberRoles}`;
 
 export class ExampleSite {
-  readonly operator = new Operator("bench", clusterFile);
-  readonly blueprint = join(this.operator.folder, "hello/blueprint.toml");
+  readonly operator: Operator;
+  readonly blueprint: string;
   entrances: readonly string[] = [];
+
+  /** `sections` are added to the cluster file. */
+  constructor(sections = "") {
+    this.operator = new Operator("bench", clusterFile + sections);
+    this.blueprint = join(this.operator.folder, "hello/blueprint.toml");
+  }
 
   async start(): Promise<void> {
     const { operator } = this;

@@ -6,6 +6,7 @@ import { measureFolders } from "@aether/node/internal/agent/workloads/bid/meter"
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { waitFor } from "../../packages/cli/src/base/terminal/wait.ts";
 import { inspect, type Inspector } from "../inspector.ts";
+import { ask, type ClientFiles } from "../member-http.ts";
 import type { Sample } from "./verdict.ts";
 
 export interface Daemon {
@@ -13,6 +14,8 @@ export interface Daemon {
   readonly pid: number;
   /** Holds its log and its data folder. */
   readonly folder: string;
+  /** Null for an agent. */
+  readonly api: { readonly address: string; readonly tls: ClientFiles } | null;
 }
 
 const defaultInspectorPort = 9_229;
@@ -40,13 +43,21 @@ async function connect({ name, folder }: Daemon, port: number): Promise<Inspecto
   return inspect(port, "aetherd.js");
 }
 
-export async function sampleDaemon({ pid, folder }: Daemon, inspector: Inspector): Promise<Sample> {
+export async function sampleDaemon({ pid, folder, api }: Daemon, inspector: Inspector): Promise<Sample> {
   const sizes = await measureFolders(readdirSync(join(folder, "data")).map((name) => join(folder, "data", name)));
   const children = namesIn("/proc", /^\d+$/).filter((other) => textIn(`/proc/${other}/status`).includes(`\nPPid:\t${pid}\n`));
   return {
     heap: Math.round((await inspector.heapBytes()) / 1_024),
     "open files": readdirSync(`/proc/${pid}/fd`).length,
     "child processes": children.length,
+    ...(api !== null && { "log entries": await countLogEntries(api.address, api.tls) }),
     ...Object.fromEntries(Array.from(sizes, ([path, bytes]) => [relative(folder, path), bytes / 1_024])),
   };
+}
+
+async function countLogEntries(address: string, tls: ClientFiles): Promise<number> {
+  const answer = await ask(address, tls, "GET", "/v1/member");
+  if (answer?.status !== 200) throw new Error(`the member at ${address} does not answer`);
+  const { first, last } = answer.body as { first: number; last: number };
+  return last - first + 1;
 }

@@ -2,6 +2,7 @@
  * `npm run bench -- soak --minutes 120`: three local nodes under deployments, jobs, sessions and visitors. It fails if a daemon grows in the
  * second half (verdict.ts), or if a command or a visit fails. Each round's samples go to stderr as JSON.
  */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -10,14 +11,14 @@ import type { Inspector } from "../inspector.ts";
 import { commitLine, machineLine } from "../machine.ts";
 import { markdown, whole } from "../markdown.ts";
 import { openInspector, sampleDaemon, type Daemon } from "./daemon.ts";
-import { compareHalves, isExcessive, type Sample } from "./verdict.ts";
+import { compareHalves, isExcessive, shortRetention, type Sample } from "./verdict.ts";
 
 const { values } = parseArgs({ allowPositionals: true, options: { minutes: { type: "string", default: "120" } } });
 const visitPauseMs = 100;
 /** One failed command should not cost the samples of two hours, but a broken cluster needs no more rounds. */
 const failedRoundsMax = 5;
 
-const site = new ExampleSite();
+const site = new ExampleSite(shortRetention);
 const { operator } = site;
 const watched: { readonly daemon: Daemon; readonly inspector: Inspector; readonly samples: Sample[] }[] = [];
 const counts = { rounds: 0, failedRounds: 0, visits: 0, failedVisits: 0 };
@@ -43,9 +44,12 @@ async function soak(): Promise<void> {
 }
 
 function listDaemons(role: string, registry: "instances" | "agent-instances", folder: string): readonly Daemon[] {
-  return operator.instances(registry).map(({ name, process: running }) => {
+  const readPki = (file: string): string => readFileSync(join(operator.clusterFolder, "pki", file), "utf8");
+  const tls = { ca: readPki("ca.pem"), certificate: readPki("operator.pem"), key: readPki("operator.key") };
+  return operator.instances(registry).map(({ name, address, process: running }) => {
     if (running === null) throw new Error(`the ${role} ${name} does not run`);
-    return { name: `${role} ${name}`, pid: running.pid, folder: join(operator.clusterFolder, folder, name) };
+    const api = role === "member" ? { address, tls } : null;
+    return { name: `${role} ${name}`, pid: running.pid, folder: join(operator.clusterFolder, folder, name), api };
   });
 }
 

@@ -20,6 +20,13 @@ it("excuses warming up, a busy moment and what retention keeps", () => {
     heap: 500 * Math.min(round, 60),
     "open files": round === 199 ? 90 : 30,
     "data/log": 100 * round,
+    "data/telemetry": 20 * round,
+    "log entries": 2_000 + ((60 * round) % 300),
   }));
   expect(grown).toEqual([]);
+});
+
+it("finds histories that retention does not cut", () => {
+  const grown = findGrown((round) => ({ "log entries": 60 * round, "data/logs": 24 * round, "data/backup.git": 8 * round }));
+  expect(grown).toEqual(["log entries", "data/logs", "data/backup.git"]);
 });

@@ -4,7 +4,7 @@
  */
 import { lowest } from "../statistics.ts";
 
-/** One daemon at one moment: `heap` and each `data/NAME` in KiB, and the counts `open files` and `child processes`. */
+/** One daemon at one moment: `heap` and each `data/NAME` in KiB, and the counts `open files`, `child processes` and `log entries`. */
 export type Sample = Readonly<Record<string, number>>;
 
 export interface Growth {
@@ -16,18 +16,21 @@ export interface Growth {
 
 const mib = 1_024;
 
-/** These folders keep days of the past, so two hours do not fill them. Each has a ceiling, which for a log is its default retention. */
-const ceilings: Sample = {
-  "data/log": 512 * mib,
-  "data/logs": 256 * mib,
-  "data/backup.git": 32 * mib,
-  "data/telemetry": 32 * mib,
-  // LevelDB keeps overwritten rows until it compacts.
-  "data/state": 64 * mib,
-};
+/** The defaults keep days of the past. With these, the first hour fills each history, so a retention that fails shows as growth. */
+export const shortRetention = `
+[history]
+max_size = "1MiB"
+[logs]
+age = "10m"
+[backup]
+keep = 3
+`;
+
+/** LevelDB frees space only when it compacts, after each 8 MiB of writes. The log's retention shows in `log entries`, and rows count in the heap. */
+const levelDbCeiling = 24 * mib;
 
 /** Instances and connections move between the nodes. A leak of one for each round would add over a hundred in an hour. */
-const allowances: Sample = { heap: 2 * mib, "open files": 8, "child processes": 3 };
+const allowances: Sample = { heap: 2 * mib, "open files": 8, "child processes": 3, "log entries": 500 };
 const folderAllowance = mib / 2;
 
 export function compareHalves(samples: readonly Sample[]): readonly Growth[] {
@@ -37,9 +40,15 @@ export function compareHalves(samples: readonly Sample[]): readonly Growth[] {
   return [...new Set(samples.flatMap((sample) => Object.keys(sample)))].map((measure) => {
     const lowestAtEndOf = (part: readonly Sample[]) => lowest(part.slice(-windowSize).map((sample) => sample[measure] ?? 0));
     const atHalf = lowestAtEndOf(firstHalf);
-    const limit = ceilings[measure] ?? atHalf + (allowances[measure] ?? folderAllowance);
-    return { measure, atHalf, atEnd: lowestAtEndOf(samples), limit };
+    return { measure, atHalf, atEnd: lowestAtEndOf(samples), limit: findLimit(measure, atHalf) };
   });
+}
+
+function findLimit(measure: string, atHalf: number): number {
+  if (measure === "data/log" || measure === "data/state") return levelDbCeiling;
+  // No setting shortens the two hours of fine samples, so the second hour may add as much as the first.
+  if (measure === "data/telemetry") return 2 * atHalf + folderAllowance;
+  return atHalf + (allowances[measure] ?? folderAllowance);
 }
 
 export const isExcessive = ({ atEnd, limit }: Growth): boolean => atEnd > limit;
