@@ -19,7 +19,8 @@ import { serviceIdOf, workloads, wantsInstances } from "../../workloads/workload
 import { findServiceFailure } from "./failure.ts";
 import { computeSides, type Side } from "./sides.ts";
 import { services, type Service, endsUpStopped } from "./state.ts";
-import { deploymentsOf } from "../deployment/state.ts";
+import { findStopInTheWay } from "./stops.ts";
+import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { entrances } from "../ingress/state.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { entrancesBehind } from "../routing/confirmation.ts";
@@ -96,20 +97,27 @@ function checkService(world: World, service: Service, now: number): Cause | unde
   }
   const open = deploymentsOf(world, id, "open");
   const returning = open.find((each) => each.row.cause === "restore" || each.row.state === "rolling-back");
-  if (returning !== undefined) {
-    const outlook = returning.row.waiting === null ? "starting" : "lasting";
-    return {
-      why: `deployment ${returning.id} is ${returning.row.state}`,
-      outlook,
-      command: `aether app status ${returning.id}`,
-    };
-  }
+  if (returning !== undefined) return checkStops(world, service, returning) ?? describeReturn(returning);
   const [first] = running;
   if (first !== undefined) return checkRoutes(world, id, first) ?? checkRestoredRelease(world, id);
-  return open.length > 0
-    ? starting("its first deployment waits")
-    : { why: "it has no release", outlook: "lasting", command: "aether deploy" };
+  const [opened] = open;
+  if (opened === undefined) return { why: "it has no release", outlook: "lasting", command: "aether deploy" };
+  return checkStops(world, service, opened) ?? starting("its first deployment waits");
 }
+
+/** A deployment that is queued behind a stopped service does not begin by itself. */
+function checkStops(world: World, service: Service, deployment: Deployment): Cause | undefined {
+  const stop = deployment.row.state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
+  if (stop?.needsPerson !== true) return undefined;
+  const command = `aether app status ${deployment.id}`;
+  return { why: `deployment ${deployment.id} waits for ${stop.waitsFor}`, outlook: "lasting", command };
+}
+
+const describeReturn = ({ id, row }: Deployment): Cause => ({
+  why: `deployment ${id} is ${row.state}`,
+  outlook: row.waiting === null ? "starting" : "lasting",
+  command: `aether app status ${id}`,
+});
 
 function checkSide(world: World, side: Side, now: number): Cause | undefined {
   const workload = world.get(workloads, side.workload);

@@ -1,5 +1,6 @@
 /** Stopping, starting and restarting an application, a service and one instance. */
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { findOutage } from "@aether/core/internal/delivery/application/outage";
 import { serviceBackup } from "@aether/core/internal/delivery/application/restore";
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
@@ -36,6 +37,16 @@ const alerts = ({ world, clock }: Site) =>
       return finding === null || finding === "unknown" ? [] : finding.summary;
     }),
   );
+
+const isOurs = (noun: string): boolean => noun === "workload" || noun === services.name;
+const backupOf = ({ world }: Site) =>
+  registry.nouns.flatMap(({ name: noun, backup }) =>
+    isOurs(noun) ? Array.from(world.all(byName(noun)), ({ id, row }) => ({ noun, id, wanted: backup?.wanted(row) })) : [],
+  );
+const restore = async (site: Site, backup: ReturnType<typeof backupOf>): Promise<void> => {
+  site.apply(planRestore(registry, site.world, backup, isOurs).things.flatMap(({ events }) => events));
+  await site.pass(5_000);
+};
 
 describe("a stopped service", () => {
   it("is drained first, and raises no alert", async () => {
@@ -149,15 +160,6 @@ describe("an application", () => {
   });
 
   it("comes back stopped from a backup, and is not started by an older one", async () => {
-    const isOurs = (noun: string): boolean => noun === "workload" || noun === services.name;
-    const backupOf = ({ world }: Site) =>
-      registry.nouns.flatMap(({ name: noun, backup }) =>
-        isOurs(noun) ? Array.from(world.all(byName(noun)), ({ id, row }) => ({ noun, id, wanted: backup?.wanted(row) })) : [],
-      );
-    const restore = async (site: Site, backup: ReturnType<typeof backupOf>): Promise<void> => {
-      site.apply(planRestore(registry, site.world, backup, isOurs).things.flatMap(({ events }) => events));
-      await site.pass(5_000);
-    };
     const site = await servingSite(shop());
     const older = backupOf(site);
     await site.order("StopService", "db");
@@ -172,6 +174,24 @@ describe("an application", () => {
       "web-r1 ×3",
       expect.arrayContaining(backupOf(site)),
     ]);
+  });
+
+  it("keeps a restored release queued, and the end of the restore names it instead of waiting", async () => {
+    const site = new Site();
+    await site.deploy(shop(1));
+    await site.pass(60_000);
+    const backup = backupOf(site);
+    await site.deploy(shop(2));
+    await site.pass(60_000);
+    await site.order("StopService", "db");
+    await restore(site, backup);
+    expect(findOutage(site.world, "web", site.clock.now())).toMatchObject({
+      outlook: "lasting",
+      why: expect.stringMatching(/^deployment web.3 waits for .*db, which is stopped; first: aether app start .*db$/),
+    });
+    await site.order("StartService", "db");
+    await site.pass(60_000);
+    expect(site.deployment("web.3").state).toBe("completed");
   });
 });
 

@@ -51,8 +51,9 @@ const stop = (what: "worker" | "database" | "all"): Move => ({
 const start: Move = {
   when: (application) => isDeployed(application) && application.stopped !== "nothing",
   expect(application) {
+    // A restored release runs no migration.
+    if (application.isReleaseQueued && application.stopped === "all") application.hasFailedMigration = false;
     application.stopped = "nothing";
-    if (application.isReleaseQueued) application.hasFailedMigration = false;
     application.isReleaseQueued = false;
   },
   run: ({ aether, name }) => aether(`app start ${name}`),

@@ -65,8 +65,11 @@ export class Checks {
       if (shouldServe(application, service) && hasAllNodes) {
         const visit = await this.#visitor.visit(application.owner, service, model.period);
         // A release that fails has the number of its period, and its worker may answer until the rollback.
-        const releases = [findEarlier(application)!.settings.release, application.settings.release, model.period];
-        if (visit.outcome === "served" && !releases.includes(Number(visit.fields.get("release"))))
+        const earlier = findEarlier(application)!;
+        const releases = [earlier.settings.release, application.settings.release, model.period];
+        // Web keeps running while its deployment waits for the database, and answers as soon as that is back.
+        const isReplacedLater = service === "web" && earlier.isReleaseQueued && earlier.stopped === "database";
+        if (visit.outcome === "served" && !isReplacedLater && !releases.includes(Number(visit.fields.get("release"))))
           throw new Fault(`${service} answers with a release that was replaced`, visit.text);
         if (isCalm && visit.outcome === "failed" && application !== model.applications[step.slot])
           throw new Fault(`${service} of another application fails a request`, visit.text);

@@ -241,10 +241,13 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
     application.previousRelease = null;
     application.followsGit = false;
     if (settings !== undefined) {
+      const hasOtherRelease = isDeployed(application) && application.settings.release !== settings.release;
       // The secrets of a removed application's volumes keep their values.
       application.settings = application.presence === "removed" ? { ...settings, key: application.settings.key } : settings;
       application.presence = "deployed";
       application.stopped = stoppedAfter(backup, application)!;
+      // Web returns to its release by a deployment, which waits for the database.
+      application.isReleaseQueued = hasOtherRelease && application.stopped === "database";
     } else if (application.presence === "deployed") remove(application);
   }
 }
