@@ -1,7 +1,9 @@
 /** Reads what a daemon of a local cluster holds. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import type { HeapSpaceInfo } from "node:v8";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { heldPortsFile } from "@aether/node/internal/agent/folder";
 import { measureFolders } from "@aether/node/internal/agent/workloads/bid/meter";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { waitFor } from "../../packages/cli/src/base/terminal/wait.ts";
@@ -46,13 +48,29 @@ async function connect({ name, folder }: Daemon, port: number): Promise<Inspecto
 export async function sampleDaemon({ pid, folder, api }: Daemon, inspector: Inspector): Promise<Sample> {
   const sizes = await measureFolders(readdirSync(join(folder, "data")).map((name) => join(folder, "data", name)));
   const children = namesIn("/proc", /^\d+$/).filter((other) => textIn(`/proc/${other}/status`).includes(`\nPPid:\t${pid}\n`));
+  const heldPorts = countHeldPorts(folder);
   return {
-    heap: Math.round((await inspector.heapBytes()) / 1_024),
-    "open files": readdirSync(`/proc/${pid}/fd`).length,
+    heap: Math.round((await measureLiveData(inspector)) / 1_024),
+    // An agent keeps a socket for each held port.
+    "open files": readdirSync(`/proc/${pid}/fd`).length - heldPorts,
+    ...(api === null && { "held ports": heldPorts }),
     "child processes": children.length,
     ...(api !== null && { "log entries": await countLogEntries(api.address, api.tls) }),
     ...Object.fromEntries(Array.from(sizes, ([path, bytes]) => [relative(folder, path), bytes / 1_024])),
   };
+}
+
+/** Leaves out the spaces of compiled code: V8 goes on compiling for hours, as seldom used functions become hot. */
+async function measureLiveData(inspector: Inspector): Promise<number> {
+  await inspector.heapBytes();
+  const spaces = (await inspector.evaluate('process.getBuiltinModule("v8").getHeapSpaceStatistics()')) as HeapSpaceInfo[];
+  const ofData = spaces.filter((space) => !/code|trusted/.test(space.space_name));
+  return ofData.reduce((sum, space) => sum + space.space_used_size, 0);
+}
+
+function countHeldPorts(folder: string): number {
+  const text = textIn(join(folder, "data", heldPortsFile));
+  return text === "" ? 0 : (JSON.parse(text) as { content: unknown[] }).content.length;
 }
 
 async function countLogEntries(address: string, tls: ClientFiles): Promise<number> {

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- soak --minutes 120`: three local nodes under deployments, jobs, sessions and visitors. It fails if a daemon grows in the
- * second half (verdict.ts), or if a command or a visit fails. Each round's samples go to stderr as JSON.
+ * second half (verdict.ts), or if a command or a visit fails. The samples go to stderr as JSON.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,11 @@ import { openInspector, sampleDaemon, type Daemon } from "./daemon.ts";
 import { compareHalves, isExcessive, shortRetention, type Sample } from "./verdict.ts";
 
 const { values } = parseArgs({ allowPositionals: true, options: { minutes: { type: "string", default: "120" } } });
-const visitPauseMs = 100;
+const visitPauseMs = 250;
+/** With a fixed pace, both halves do the same work, whatever else the machine does. */
+const roundMs = 45_000;
+/** A reading stops the daemon for a full collection, and on a busy machine that can cost a leader its office. */
+const roundsPerSample = 3;
 /** One failed command should not cost the samples of two hours, but a broken cluster needs no more rounds. */
 const failedRoundsMax = 5;
 
@@ -34,10 +38,12 @@ async function soak(): Promise<void> {
   const endsAt = performance.now() + Number(values.minutes) * 60_000;
   while (performance.now() < endsAt && !ending.signal.aborted && counts.failedRounds < failedRoundsMax) {
     counts.rounds += 1;
+    const paced = sleep(roundMs, undefined, { signal: ending.signal }).catch(() => undefined);
     await runRound(counts.rounds).catch((error: Error) => {
       counts.failedRounds += 1;
       console.error(error.message);
     });
+    await paced;
   }
   ending.abort();
   await Promise.all(visitors);
@@ -60,6 +66,7 @@ async function runRound(round: number): Promise<void> {
   await operator.succeed("exec", "hello", "--", "echo", "a session");
   await operator.succeed("logs", "hello");
   await operator.succeed("app", "status", "hello");
+  if (round % roundsPerSample !== 1) return;
   for (const { daemon, inspector, samples } of watched) {
     samples.push(await sampleDaemon(daemon, inspector));
     console.error(JSON.stringify({ ...counts, daemon: daemon.name, ...samples.at(-1) }));

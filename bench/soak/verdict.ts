@@ -4,7 +4,7 @@
  */
 import { lowest } from "../statistics.ts";
 
-/** One daemon at one moment: `heap` and each `data/NAME` in KiB, and the counts `open files`, `child processes` and `log entries`. */
+/** One daemon at one moment: `heap` and each `data/NAME` in KiB, and counts, such as `open files`. */
 export type Sample = Readonly<Record<string, number>>;
 
 export interface Growth {
@@ -29,12 +29,19 @@ keep = 3
 /** LevelDB frees space only when it compacts, after each 8 MiB of writes. The log's retention shows in `log entries`, and rows count in the heap. */
 const levelDbCeiling = 24 * mib;
 
-/** Instances and connections move between the nodes. A leak of one for each round would add over a hundred in an hour. */
-const allowances: Sample = { heap: 2 * mib, "open files": 8, "child processes": 3, "log entries": 500 };
+/** Instances and connections move between the nodes. A leak of one for each round would add 80 in an hour. */
+const allowances: Sample = {
+  heap: 2 * mib,
+  "open files": 8,
+  "child processes": 3,
+  "log entries": 500,
+  // A port is held for ten minutes, and an election begins that time again.
+  "held ports": 25,
+};
 const folderAllowance = mib / 2;
 
 export function compareHalves(samples: readonly Sample[]): readonly Growth[] {
-  if (samples.length < 2) throw new Error("a verdict needs two rounds; give the soak more --minutes");
+  if (samples.length < 2) throw new Error("a verdict needs two samples; give the soak more --minutes");
   const windowSize = Math.ceil(samples.length / 10);
   const firstHalf = samples.slice(0, Math.ceil(samples.length / 2));
   return [...new Set(samples.flatMap((sample) => Object.keys(sample)))].map((measure) => {
