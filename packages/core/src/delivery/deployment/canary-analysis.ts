@@ -170,8 +170,7 @@ function compareSides(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
     return conclude("broken", failed);
   const toleratedRate = hasBaseline ? Math.max(errorRateMin, tolerance * stableRate) : limits.maxErrorRate / whole;
   if (isSignificant(errors, errorsMin, requests * toleratedRate)) return conclude("worse", failed);
-  if (isSignificant(slow, slowMin, requests * toleratedSlowRate))
-    return conclude("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
+  if (hasTooManySlow(candidate)) return conclude("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
   const hung = countHung(candidateTraffic);
   const begun = countBegun(candidateTraffic);
   if (isSignificant(hung, errorsMin, toleratedHung(stableTraffic, begun, limits)))
@@ -202,10 +201,13 @@ function toleratedHung(stable: Traffic, begun: number, { split, maxLatencyMs, el
 }
 
 function exceedsLimits(traffic: Traffic, { maxErrorRate, maxLatencyMs }: Limits): boolean {
-  const { requests, errors, slow } = toCounts(traffic, bucketBound(maxLatencyMs));
+  const counts = toCounts(traffic, bucketBound(maxLatencyMs));
+  const { requests, errors } = counts;
   const failsTooOften = isSignificant(errors, errorsMin, (requests * maxErrorRate) / whole);
-  return failsTooOften || isSignificant(slow, slowMin, requests * toleratedSlowRate);
+  return failsTooOften || hasTooManySlow(counts);
 }
+
+export const hasTooManySlow = ({ requests, slow }: Counts): boolean => isSignificant(slow, slowMin, requests * toleratedSlowRate);
 
 /** Rounds up to a bound of the histogram, which only tells on which side of a bound an answer fell. */
 const bucketBound = (ms: number | null): number | null => latencyBoundsMs.find((bound) => bound >= (ms ?? Infinity)) ?? null;

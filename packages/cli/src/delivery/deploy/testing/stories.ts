@@ -4,7 +4,8 @@ import type { Strategy } from "@aether/core/internal/delivery/release/rollout";
 import type { Written } from "../../../base/context/api.ts";
 import { deathsOf, killInstance, type Kill } from "./kills.ts";
 import type { Load, Pace } from "./load.ts";
-import { slowFaultMs, type Release, type Site } from "./site.ts";
+import type { Release, Site } from "./site.ts";
+import { assertSlowReason } from "./slow-reason.ts";
 
 export interface Form {
   readonly instances: number;
@@ -149,8 +150,8 @@ const faultsOf = ({ bad }: Form): Readonly<Record<string, Fault>> => ({
     keys: `healthy_within = "${healthyWithinMs}ms"`,
   },
   errors: { reason: /worse twice in a row.*failed/, isJudged: true, withinMs: 4 * bad.evaluateMs },
-  // A busy machine can stall the stable instance for seconds. The release is then not slow beside it, but more of its requests wait.
-  slow: { reason: /worse twice in a row.*(?:took over|got no answer)/, isJudged: true, withinMs: 4 * bad.evaluateMs },
+  // `assertSlowReason` checks the rest of the reason.
+  slow: { reason: /worse twice in a row/, isJudged: true, withinMs: 4 * bad.evaluateMs },
   leak: { reason: /crashed twice|no instance is healthy|failed|took over|no answer/, isJudged: false, withinMs: 3_000 },
 });
 
@@ -168,8 +169,7 @@ async function badRelease(scene: Scene, { reason, isJudged, withinMs, keys = "" 
   kills.push(...(await deaths));
   await onlyAnswersFrom(scene, 1);
   assert.match(shown.reason, reason);
-  // Whichever reason came first, the entrances must have measured the delay.
-  if (service === "slow") assert.ok((shown.judgement?.candidate.p95Ms ?? 0) >= slowFaultMs, JSON.stringify(shown.judgement));
+  if (service === "slow") assertSlowReason(shown);
 
   const times = load.exchanges.filter(({ version }) => version === 2).map(({ began }) => began);
   if (service === "crash" || service === "unhealthy") assert.equal(times.length, 0, "answers of a release that was never ready");
