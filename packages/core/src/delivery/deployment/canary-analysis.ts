@@ -75,6 +75,8 @@ const gravity: Readonly<Record<Judgement["verdict"], number>> = {
  */
 export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
   const judgement = compareSides(stableTraffic, candidateTraffic, limits);
+  if (judgement.verdict === "stable-unhealthy")
+    return { ...judgement, ...findHealthyRemainder(stableTraffic, candidateTraffic, limits) };
   if (!isAgainst(judgement)) return judgement;
   const remainders = [
     compareWithoutShared(stableTraffic, candidateTraffic, limits),
@@ -107,6 +109,15 @@ export function isReproducedBy(probed: BothSides, visitors: BothSides, limits: L
   const isSlowForVisitors = isAgainst(compareSides(visitors.stable, { ...visitors.candidate, errors: 0 }, limits));
   const counted = isSlowForVisitors ? candidate : { ...noTraffic, requests: candidate.requests, errors: candidate.errors };
   return isAgainst(compareSides(stable, counted, { ...limits, split: null }));
+}
+
+/** One client whom both releases fail must not hold a deployment up, if the candidate serves all the others within the limits. */
+function findHealthyRemainder(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion | undefined {
+  const fine = withoutEachClient(candidate, stable)
+    .filter(({ requests }) => requests >= requestsMin)
+    .map((others) => compareSides(stable, others, limits))
+    .find(({ verdict }) => verdict === "fine");
+  return fine && { verdict: fine.verdict, why: `${fine.why}, not counting one client's requests` };
 }
 
 function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion {

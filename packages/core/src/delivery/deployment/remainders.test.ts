@@ -75,3 +75,10 @@ it("one visitor's burst ends no hold, and behind a balancer neither if both rele
   expect(verdictInHold(trafficOf(sent(40, 40), sent(20)))).toBe("little-traffic");
   expect(verdictInHold({ ...trafficOf(sent(78, 10)), sharedErrors: 10 })).toBe("fine");
 });
+
+it("one client whom both releases fail does not make them unhealthy, but two do", () => {
+  const verdictOf = (both: Traffic) => evaluateCandidate(both, both, limits).verdict;
+  expect(verdictOf(trafficOf(sent(9_000, 9_000), sent(600)))).toBe("fine");
+  expect(verdictOf(trafficOf(sent(9_000, 9_000), sent(600, 60)))).toBe("stable-unhealthy");
+  expect(verdictOf(trafficOf(sent(9_000, 9_000)))).toBe("stable-unhealthy");
+});
