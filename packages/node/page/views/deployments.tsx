@@ -175,8 +175,8 @@ function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly 
   return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !needsForce);
 }
 
-/** The member sets `rollsBackAt` only while something keeps the candidate's instances from starting. */
-const isStartBlocked = ({ rollsBackAt }: DeploymentShown): boolean => rollsBackAt != null;
+/** The member sets `rollsBackAt` while something keeps the candidate's instances from starting, and for some suspensions. */
+const isStartBlocked = ({ rollsBackAt, isSuspended }: DeploymentShown): boolean => rollsBackAt != null && isSuspended !== true;
 
 /** A release that was rolled back for its answers has no instance that failed, so the members have kept no lines. */
 const hasOnlyLogsOnNodes = ({ state, lastLines }: DeploymentShown): boolean =>

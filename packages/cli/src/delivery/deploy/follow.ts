@@ -33,8 +33,8 @@ export type Goal = "rest" | "end" | "back";
 const pollsBeforeNote = 15;
 
 /** An instance that has its node, and waits there for its predecessor or for another service, is usually in no trouble. */
-export const countPollsBeforeNote = ({ reason }: Pick<DeploymentShown, "reason">): number =>
-  reason.includes(": it waits for ") ? 10 * pollsBeforeNote : pollsBeforeNote;
+const countPollsBeforeNote = ({ isPreparedByNodes }: DeploymentShown): number =>
+  isPreparedByNodes ? 10 * pollsBeforeNote : pollsBeforeNote;
 
 /** Polls `probe` for a result, also through a change of leader. The timeout starts again whenever the text of its progress changes. */
 export async function followUntil<A>(
@@ -80,7 +80,8 @@ async function followDeployments(following: Following, ids: readonly string[], g
       const all = await read();
       for (const one of all) {
         reportInstances(one, tell);
-        const text = stuckText(one);
+        // A suspension may yet be lifted. If it stays, the conclusion names its deadline.
+        const text = one.isSuspended ? undefined : stuckText(one);
         if (text === undefined) continue;
         const polls = (stuckPolls.get(one.id) ?? 0) + 1;
         stuckPolls.set(one.id, polls);
@@ -145,7 +146,7 @@ function waitLine(deployment: DeploymentSummary): string {
 const isResting = ({ state, since, until }: DeploymentShown): boolean =>
   state === "waiting" || ((state === "observing" || state === "holding") && (until ?? Infinity) > since);
 
-/** Only a person lets it go on. A script must learn that the release does not serve. */
+/** Only a person lets it go on. A script must learn that the release has not passed. */
 const staysSuspended = ({ isSuspended, until }: DeploymentShown): boolean => isSuspended === true && until === null;
 
 /** Puts deployments that failed themselves before those that were rolled back with them: the error's first line and hint name the first. */
@@ -172,7 +173,10 @@ async function conclude(
     throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
   }
   const suspended = goal === "back" ? undefined : all.find(staysSuspended);
-  if (suspended !== undefined) throw new Failure(exit.failed, stateLine(suspended), nextText(suspended) ?? "");
+  if (suspended !== undefined) {
+    const lines = [stateLine(suspended), stuckText(suspended) ?? []].flat();
+    throw new Failure(exit.failed, lines.join("\n"), nextText(suspended) ?? "");
+  }
   if (call.output === "json") return;
   for (const one of all) {
     const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;

@@ -65,12 +65,12 @@ const gist = (all: readonly Status[]): string =>
   all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at} ${one.instances?.map(({ stage }) => stage).join()}`).join();
 
 function formatStatus(status: Status, withTimeline: boolean, shell: Shell): string {
-  const next = status.state === "observing" ? undefined : (nextText(status) ?? stuckText(status));
+  const next = status.state === "observing" ? [] : [stuckText(status) ?? [], nextText(status) ?? []].flat();
   const parts = [
     statusText(status, status.live, shell.paint),
     withTimeline ? renderTable(timelineColumns, status.timeline, false, shell.columns) : [],
     status.lastLines === undefined ? [] : `${formatLastLines(status.lastLines).join("\n")}\n`,
-    next === undefined ? [] : `${next}\n`,
+    next.length === 0 ? [] : `${next.join("\n")}\n`,
   ];
   return parts.flat().join("\n");
 }

@@ -31,6 +31,11 @@ it("a release that does not start says when it is rolled back, and how to do tha
   );
 });
 
+it("a suspension with a deadline says when it is rolled back", () => {
+  const suspended = { id: "web.2", service: "web", rollsBackAt: 600_000, isSuspended: true };
+  expect(stuckText(suspended as unknown as DeploymentShown)).toBe("unless you promote it, web.2 is rolled back at 00:10:00 UTC");
+});
+
 const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "", from: null }) as unknown as DeploymentShown;
 
 it("a first release has no old instances", () => expect(stateText(at("web.1", "holding"))).toBe("has 100%"));

@@ -152,10 +152,11 @@ export function nextText({ state, waitsFor, id, isSuspended }: DeploymentSummary
   return undefined;
 }
 
-/** While a deployment's instances do not start: when it will be rolled back, and how to do that now. Undefined at other times. */
-export function stuckText({ id, fullName, service, rollsBackAt }: DeploymentShown): string | undefined {
+/** When a deployment that is suspended, or whose instances do not start, will be rolled back. Undefined if it has no such deadline. */
+export function stuckText({ id, fullName, service, rollsBackAt, isSuspended }: DeploymentShown): string | undefined {
   if (rollsBackAt === null) return undefined;
   const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
+  if (isSuspended) return `unless you promote it, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC`;
   return `unless its instances start, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${service}`;
 }
 

@@ -6,6 +6,7 @@ import { evaluateCandidate, type Judgement, type Limits } from "../deployment/ca
 import {
   advance,
   deployments,
+  ignoresSingleClient,
   isSuspended,
   mayRetry,
   stepOf,
@@ -19,9 +20,6 @@ import type { TrafficReading } from "../routing/traffic.ts";
 import type { World } from "../../kernel/world.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
 import type { BothSides } from "../routing/release-probe.ts";
-import { serviceOf } from "../release/release.ts";
-import { computeSides } from "./sides.ts";
-import { services } from "./state.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -58,8 +56,8 @@ export function evaluateStage(
   const limits = { ...stageLimits(world, deployment, now), ...(isReproduced && { isReproduced }) };
   const judgement = evaluateCandidate(stable, candidate, limits);
   const { unconfirmed, ...counts } = judgement;
-  if (unconfirmed === undefined || deployment.row.suspension?.isOverruled !== true) return judgement;
-  return { ...counts, verdict: "fine", why: "it may be worse for one client, which a person has accepted" };
+  if (unconfirmed === undefined || !ignoresSingleClient(deployment.row)) return judgement;
+  return { ...counts, verdict: "fine", why: "it may be worse for one client, whose requests do not count" };
 }
 
 export const stageLimits = (world: World, { row }: Deployment, now: number): Limits => ({
@@ -103,28 +101,19 @@ function consequence(
     const hasCounts = judgement.candidate.requests >= Math.max(1, stage.judged?.candidate.requests ?? 0);
     const isCleared = hasCounts && verdict !== "worse" && unconfirmed === undefined;
     if (!isCleared || !mayRetry(row, now)) return undefined;
-    return advance(deployment, "resume-requested", "preparing", { reason: "it is no longer worse than the stable release" });
+    return advance(deployment, "suspension-lifted", "preparing", { reason: "it is no longer worse than the stable release" });
   }
   // The one client may be a proxy with all visitors behind it. The time between two verdicts lets a probe decide first.
   const staysUnconfirmed = unconfirmed !== undefined && earlier?.unconfirmed !== undefined;
-  if (staysUnconfirmed && (unconfirmed === "broken" || !isExperiment) && canSuspend(world, deployment)) {
+  if (staysUnconfirmed && (unconfirmed === "broken" || !isExperiment) && supports(world, "clientCounts")) {
     // A rolling release has no room for both releases at their full size, so it begins again.
     const step = row.rollout.shrinks ? 0 : row.step;
     return advance(deployment, "suspended", "waiting", { step, waitsFor: "little-traffic", reason: `suspended: ${why}` });
   }
-  if (row.state === "holding" && staysUnconfirmed && now >= stage.since + row.rollout.holdMs)
-    return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: "little-traffic", reason: why });
   const end = stageEnd(row);
   if (now < end || verdict === "worse") return undefined;
   if (verdict === "fine") return advance(deployment, "stage-passed", "preparing", { step: row.step + 1 });
   if (verdict === "little-traffic" && now < stage.since + extension * Math.max(end - stage.since, evaluateMs)) return undefined;
   const reason = verdict === "little-traffic" ? `too little traffic: ${why}` : why;
   return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: verdict, reason });
-}
-
-/** The stable release must run beside the candidate, and must not be the one that a person is leaving by a rollback or a restore. */
-function canSuspend(world: World, { id, row }: Deployment): boolean {
-  const service = world.get(services, serviceOf(id));
-  if (service === undefined || row.cause !== "deploy" || !supports(world, "clientCounts")) return false;
-  return computeSides(world, service).running.length > 1;
 }

@@ -134,7 +134,8 @@ export function preparationText(world: World, side: Side, now: number): string {
 }
 
 /** What keeps an instance from being placed or from becoming ready. */
-export function findBlocker(world: World, { workload, placements }: Side, now: number): string | undefined {
+export function findBlocker(world: World, side: Side, now: number): string | undefined {
+  const { workload } = side;
   const stored = world.get(workloads, workload);
   const plan = stored && planWorkload(world, stored, now);
   const waiting =
@@ -142,14 +143,22 @@ export function findBlocker(world: World, { workload, placements }: Side, now: n
     summariseWorkload(world, stored, now, plan)
       .waiting?.reasons.map(({ text }) => text)
       .join("; ");
-  const unhealthy = placements.find(
-    (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
-  );
+  const [unhealthy] = listHindered(world, side);
   const floor = [...(plan?.holds.values() ?? [])].find(({ by }) => by === "min-available");
   if (waiting !== undefined) return `it waits for a node: ${waiting}${floor === undefined ? "" : `; ${floor.why}`}`;
   if (unhealthy !== undefined) return `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
   const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(world, row));
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
+}
+
+/** The instances that are not ready, and whose nodes say why. */
+const listHindered = (world: World, { placements }: Side): readonly Placement[] =>
+  placements.filter((each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "");
+
+/** Whether the hindered instances all wait on their nodes for their first start, such as for an image or for another service. */
+export function isPreparedByNodes(world: World, side: Side): boolean {
+  const states = listHindered(world, side).flatMap(({ row }) => row.report?.state ?? []);
+  return states.length > 0 && states.every(({ phase, restarts }) => phase === "starting" && restarts === 0);
 }
 
 export const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;

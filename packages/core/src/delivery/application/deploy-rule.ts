@@ -224,6 +224,7 @@ function serviceRefusal(world: World, context: DecideContext, command: Deploy, c
   const nameConflict = nameRefusal(world, context, command, change);
   if (nameConflict !== null) return nameConflict;
   if (content.spec.type === "daemon" && !supports(world, "perNodeServices")) return refuseFeature("perNodeServices");
+  if (settings.rollout.ignoresSingleClient && !supports(world, "ignoredClients")) return refuseFeature("ignoredClients");
   const fault = declarationFault(declared, command.tenant);
   if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
 

@@ -4,7 +4,7 @@ import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
+import { isInDoubt, siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -25,6 +25,7 @@ import {
 } from "./candidate-health.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
+import { findSuspensionDeadline } from "./suspension-deadline.ts";
 import { hasOnly } from "./workload-plan.ts";
 
 /** Longer than a dead entrance takes to count as lost. */
@@ -122,8 +123,13 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   },
 
   waiting(s) {
-    const { waiting, since, rollout } = s.deployment.row;
+    const { waiting, since, rollout, reason: why } = s.deployment.row;
     if (waiting?.for === "proxy-behind") return confirmation(s);
+    const expiresAt = findSuspensionDeadline(s.world, s.sides);
+    if (expiresAt !== undefined && s.isDue(expiresAt)) {
+      const reason = `nobody promoted it within ${(expiresAt - since) / 1_000} s after it was ${why}`;
+      return [advance(s.deployment, "suspension-expired", "rolling-back", { reason })];
+    }
     if (waiting?.for !== "gate" || rollout.gateMs === null || !s.isDue(since + rollout.gateMs)) return undefined;
     return [
       advance(s.deployment, "gate-expired", "rolling-back", { reason: `nobody approved it within ${rollout.gateMs / 1_000} s` }),
@@ -134,9 +140,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const { ready, size } = candidate;
     if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
-    const { verdict, unconfirmed } = stage?.judged ?? {};
-    const isInDoubt = verdict === "worse" || unconfirmed !== undefined || (ready.length === 0 && size > 0);
-    return !isInDoubt && !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
+    if (isInDoubt(deployment.row) || (ready.length === 0 && size > 0)) return undefined;
+    return !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
   },

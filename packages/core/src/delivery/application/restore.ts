@@ -163,6 +163,7 @@ function listUsedFeatures(wanted: Wanted): readonly Feature[] {
   if (shortName !== undefined) used.push("scopedNames");
   if (formerNames !== undefined) used.push("renames");
   if (Object.keys(originOf(wanted)).length > 0) used.push("applicationCopies");
+  if (wanted.settings.rollout.ignoresSingleClient) used.push("ignoredClients");
   if (!release) return used;
   if (release.spec.type === "daemon") used.push("perNodeServices");
   if (listReleaseControls(release).length > 0) used.push("routeControls");

@@ -96,7 +96,7 @@ export const DeploymentSummary = named(
     strategy: Strategy,
     state: Schema.Literals(states),
     waitsFor: maybe(Schema.Literals(waitReasons)),
-    /** It waits without traffic, because it is worse for what may be one client. */
+    /** It waits, because it is worse for what may be one client. A stable side, if it has one, takes the traffic. */
     isSuspended: Schema.optionalKey(Schema.Literal(true)),
     /** The current step, counted from 1. */
     step: Count,
@@ -134,8 +134,10 @@ export const DeploymentShown = named(
     candidate: maybe(SideShown),
     /** While it replaces the instances of a service with volumes, or takes that back. */
     instances: Schema.optionalKey(Schema.Array(InstanceProgress)),
-    /** While something keeps its instances from starting: when it is rolled back if that lasts. */
+    /** While something keeps its instances from starting, or while a suspension has a deadline: when it is rolled back if that lasts. */
     rollsBackAt: maybe(Count),
+    /** The instances that `reason` is about have nodes and have not failed. They wait there for their first start. */
+    isPreparedByNodes: Schema.optionalKey(Schema.Literal(true)),
     /** If it was taken back: of an instance or a job that has failed, for as long as the cluster has that placement. */
     lastLines: Schema.optionalKey(LastLinesShown),
     /** It is queued until a stopped service or instance is started. `reason` says which. */

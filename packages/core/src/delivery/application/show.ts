@@ -8,7 +8,7 @@ import { whole } from "../release/rollout.ts";
 import { routeAddresses } from "../routing/addresses.ts";
 import { isConfirmed } from "../routing/confirmation.ts";
 import { routings } from "../routing/state.ts";
-import { preparationDeadline, findBlocker, preparationText } from "./candidate-health.ts";
+import { preparationDeadline, findBlocker, isPreparedByNodes, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
@@ -25,6 +25,7 @@ import { grantedAccess } from "../../workloads/host-grant/state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { countWanted } from "./per-node.ts";
+import { findSuspensionDeadline } from "./suspension-deadline.ts";
 import { hasLiveInstance } from "./service-order.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
@@ -130,6 +131,8 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
   const until = state === "holding" ? (row.stage?.since ?? since) + rollout.holdMs : stageEnd(row);
   // The row keeps its last split also after a rollback has begun. Such a deployment shows 0.
   const keepsSplit = allows(state, "rollback-requested") || state === "draining" || state === "completed";
+  const workload = workloadName(service.id, release);
+  const hasStableSide = service.row.stable !== null && workloadName(service.id, service.row.stable) !== workload;
   return {
     id,
     fullName: `${fullNameOfService(service)}.${release.number}`,
@@ -137,7 +140,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     service: service.id,
     release: release.number,
     version: release.version,
-    workload: workloadName(service.id, release),
+    workload,
     from,
     cause,
     strategy: rollout.strategy,
@@ -146,7 +149,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     ...(isSuspended(row) && { isSuspended: true }),
     step: row.step + 1,
     steps: rollout.steps,
-    split: keepsSplit && !isWithheld(row) ? (row.split ?? 0) : 0,
+    split: keepsSplit && !(isWithheld(row) && hasStableSide) ? (row.split ?? 0) : 0,
     reason,
     by,
     requestedAt,
@@ -166,6 +169,9 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const stop = state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
   const instances = candidate && showInstanceProgress(world, sides, deployment.row, now);
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
+  const rollsBackAt = isHindered
+    ? preparationDeadline(world, candidate, deployment.row, now).at
+    : candidate && findSuspensionDeadline(world, sides);
   return {
     ...summarise(service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
@@ -178,7 +184,8 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
     ...(instances && { instances }),
-    rollsBackAt: isHindered ? preparationDeadline(world, candidate, deployment.row, now).at : null,
+    rollsBackAt: rollsBackAt ?? null,
+    ...(isHindered && isPreparedByNodes(world, candidate) && { isPreparedByNodes: true }),
     ...(lastLines && { lastLines }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),

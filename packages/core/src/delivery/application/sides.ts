@@ -111,7 +111,9 @@ export function hasAllTraffic(world: World, service: Service, { workload }: Side
 
 /** A service that has taken its candidate while it was stopped starts without the earlier release, which must not meet a migration. */
 const staysDown = (world: World, service: Service, stable: Side, row: DeploymentRow): boolean =>
-  phaseOf(row) === "holding" && service.row.isStopped !== true && world.get(workloads, stable.workload)?.row.wanted !== "running";
+  (phaseOf(row) === "holding" || row.suspension !== undefined) &&
+  service.row.isStopped !== true &&
+  world.get(workloads, stable.workload)?.row.wanted !== "running";
 
 /** Whether the deployment replaces instances with volumes in place, each after the one before has proven itself (careful-update.ts). */
 export const isCareful = ({ stable, candidate }: Sides): boolean =>

@@ -1,6 +1,6 @@
 /** What a person may do to a deployment that is under way. */
 import * as commands from "../deployment/commands.ts";
-import { advance, deployments, isLastStep, isSuspended, mayRetry, phaseOf, type Deployment } from "../deployment/state.ts";
+import { advance, deployments, isLastStep, isSuspended, phaseOf, type Deployment } from "../deployment/state.ts";
 import { allows, isFinal, type State } from "../deployment/transitions.ts";
 import { reject, nothing, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
@@ -21,9 +21,6 @@ export const steeringRules = [
   commands.PromoteDeployment.decidedBy(
     withDeployment((deployment, { full = false, force = false, reason }) => {
       const { id, row } = deployment;
-      // After a hold without a verdict, the only step that is left is the end.
-      if (row.waiting?.for === "little-traffic" && row.waiting.in === "holding")
-        return { events: promoteCandidate(serviceOf(id), deployment, "completed-by-request", noted("promoted", reason)) };
       // A wait in "preparing" comes before the step's traffic, so a promotion approves this step. Later it moves on to the next one.
       const isBeforeStep = phaseOf(row) === "preparing";
       if (!allows(row.state, "promoted") || (!isBeforeStep && isLastStep(row))) return illegal(deployment, "promoted");
@@ -38,8 +35,8 @@ export const steeringRules = [
     }),
   ),
   commands.PauseDeployment.decidedBy(
-    withDeployment((deployment, { reason }, now) => {
-      if (deployment.row.state === "waiting") return pauseRefusal(deployment, now) ?? nothing;
+    withDeployment((deployment, { reason }) => {
+      if (deployment.row.state === "waiting") return pauseRefusal(deployment) ?? nothing;
       if (!allows(deployment.row.state, "pause-requested")) return illegal(deployment, "paused");
       return {
         events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })],
@@ -70,6 +67,8 @@ export const steeringRules = [
         return {
           events: promoteCandidate(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)),
         };
+      if (isSuspended(row))
+        return reject("conflict", `${id} is ${row.reason}`, `to go on all the same: aether app promote ${id} --force`);
       if (!allows(row.state, "promoted")) return illegal(deployment, "completed");
       const hint = `first give it all requests: aether app promote ${id} --full`;
       return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);
@@ -86,10 +85,10 @@ export function abort(deployment: Deployment, reason: string): readonly DomainEv
 }
 
 /** Refuses to pause a wait that ends by itself, which a pause would not prevent. Any other wait is as good as a pause. */
-function pauseRefusal({ id, row }: Deployment, now: number): Rejection | undefined {
+function pauseRefusal({ id, row }: Deployment): Rejection | undefined {
   const { waiting, rollout } = row;
-  if (mayRetry(row, now))
-    return reject("illegal_transition", `${id} is suspended, and may yet go on by itself`, `to go back: aether app cancel ${id}`);
+  if (isSuspended(row))
+    return reject("illegal_transition", `${id} is suspended, and cannot be paused`, `to go back: aether app cancel ${id}`);
   if (waiting?.for === "proxy-behind")
     return reject(
       "illegal_transition",
@@ -118,11 +117,9 @@ function illegal({ id, row }: Deployment, done: string): Rejection {
   return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
 }
 
-function withDeployment<C extends Command>(rule: (deployment: Deployment, command: C, now: number) => Decision): Decide<C> {
+function withDeployment<C extends Command>(rule: (deployment: Deployment, command: C) => Decision): Decide<C> {
   return (world, command, context) => {
     const deployment = visibleDeployment(world, context.actor, command.id);
-    return deployment === undefined
-      ? noDeployment(command.id)
-      : (actorRefusal(world, context) ?? rule(deployment, command, context.at));
+    return deployment === undefined ? noDeployment(command.id) : (actorRefusal(world, context) ?? rule(deployment, command));
   };
 }

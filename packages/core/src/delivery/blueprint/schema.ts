@@ -288,6 +288,12 @@ export const deploymentKeys = {
     "50 for a canary, else 0",
     "A step with fewer requests to the candidate does not pass.",
   ),
+  ignore_single_client: key(
+    is.truth,
+    "true",
+    "`false`",
+    "A release that is worse for only one client is not suspended. Declare your proxies as trusted first.",
+  ),
   evaluate_every: key(is.duration(200, 3_600_000), '"5s"', '`"10s"`', "Between two verdicts."),
   healthy_for: key(
     time(0),
@@ -301,7 +307,7 @@ export const deploymentKeys = {
     time(1_000),
     '"30m"',
     '`"10m"`, or `healthy_within` if longer',
-    "Rolls back when no further instance becomes ready for so long.",
+    "Rolls back when no further instance becomes ready for so long. It also limits a suspension that does harm.",
   ),
   drain_timeout: key(is.duration(0, 3_600_000), '"2m"', '`"30s"`', "For open requests to an instance that leaves."),
   websocket_drain_timeout: key(is.duration(0, 3_600_000), '"30s"', '`"5m"`', "The same for websockets and TCP connections."),

@@ -57,6 +57,7 @@ export function buildRollout(table: DeploymentTable, strategy = table.strategy ?
     minRequests: table.min_requests ?? (strategy === "canary" ? 50 : 0),
     maxErrorRate: Math.round((table.max_error_rate ?? 0.01) * whole),
     maxLatencyMs: table.max_latency ?? null,
+    ...(table.ignore_single_client === true && { ignoresSingleClient: true }),
     evaluateMs: table.evaluate_every ?? 10_000,
     healthyMs: table.healthy_for ?? 10_000,
     startMs,

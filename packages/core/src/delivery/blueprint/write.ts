@@ -129,6 +129,7 @@ function deploymentKeysOf({ strategy, steps, matches, ...rollout }: Rollout): Ta
     max_error_rate: rollout.maxErrorRate / whole,
     max_latency: rollout.maxLatencyMs ?? undefined,
     min_requests: rollout.minRequests,
+    ignore_single_client: rollout.ignoresSingleClient,
     evaluate_every: rollout.evaluateMs,
     healthy_for: rollout.healthyMs,
     healthy_within: rollout.startMs,

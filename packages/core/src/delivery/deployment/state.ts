@@ -19,13 +19,15 @@ export interface Stage {
   readonly judged: (Judgement & { readonly at: number }) | null;
 }
 
-/** A candidate that may be worse for only one client loses its traffic, and is not rolled back. Feature level 8. */
+/** A candidate that may be worse for only one client waits, and the stable release takes its traffic if it can. Feature level 8. */
 export interface Suspension {
   /** `returning`: the deployment goes on, and the traffic returns with its next shift. */
   readonly phase: "waiting" | "returning" | "ended";
   /** Before this time it goes on by itself, if the stable release turns out to be no better. */
   readonly retriesUntil: number;
-  /** A person has promoted it, so verdicts that rest on one client no longer count. */
+  /** How often the deployment has gone on by itself. */
+  readonly retries: number;
+  /** A person has promoted it. */
   readonly isOverruled: boolean;
 }
 
@@ -69,6 +71,8 @@ export type Deployment = Stored<DeploymentRow>;
 const timelineKept = 100;
 /** A suspended deployment watches the stable release for so many evaluations. */
 const retryEvaluations = 6;
+/** A stable release that fails the client once may have had a passing fault. If it does so again, the client is the cause. */
+const retriesMax = 2;
 
 export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state"> = {
   name: "deployment",
@@ -105,6 +109,15 @@ export const isSuspended = ({ state, suspension }: DeploymentRow): boolean =>
 
 export const mayRetry = (row: DeploymentRow, now: number): boolean =>
   isSuspended(row) && now < (row.suspension?.retriesUntil ?? 0);
+
+/** Suspended, and it no longer goes on by itself. */
+export const staysSuspended = (row: DeploymentRow, now: number): boolean => isSuspended(row) && !mayRetry(row, now);
+
+/** Whether a verdict that rests on one client lets the candidate pass. A rollback and a restore return to a release that a person chose. */
+export function ignoresSingleClient({ cause, rollout, suspension }: DeploymentRow): boolean {
+  if (cause !== "deploy" || rollout.ignoresSingleClient === true) return true;
+  return suspension !== undefined && (suspension.isOverruled || suspension.retries >= retriesMax);
+}
 
 /** Whether a suspension keeps `split` from the candidate. */
 export const isWithheld = ({ suspension }: DeploymentRow): boolean => suspension !== undefined && suspension.phase !== "ended";
@@ -192,18 +205,20 @@ function suspensionFields(
 ): Partial<DeploymentRow> {
   const { suspension, waiting, rollout } = row;
   if (trigger === "suspended") {
-    // A second retry would send visitors back and forth, and no retry may end a person's pause.
-    const retryMs = suspension === undefined && waiting?.for !== "paused" ? retryEvaluations * rollout.evaluateMs : 0;
+    // No retry may end a person's pause.
+    const retryMs = waiting?.for === "paused" ? 0 : retryEvaluations * rollout.evaluateMs;
     return {
-      suspension: { phase: "waiting", retriesUntil: at + retryMs, isOverruled: false },
+      suspension: { phase: "waiting", retriesUntil: at + retryMs, retries: suspension?.retries ?? 0, isOverruled: false },
       // The step begins again when the deployment goes on. The stage stays, so that a probe can still confirm its verdict.
       waiting: { for: "little-traffic", in: "preparing" },
       confirmed: 0,
     };
   }
   if (suspension === undefined) return {};
-  if (isSuspended(row) && state === "preparing")
-    return { suspension: { ...suspension, phase: "returning", isOverruled: trigger === "promoted" }, stage: null };
+  if (isSuspended(row) && state === "preparing") {
+    const retries = suspension.retries + (trigger === "suspension-lifted" ? 1 : 0);
+    return { suspension: { ...suspension, phase: "returning", retries, isOverruled: trigger === "promoted" }, stage: null };
+  }
   return state === "shifting" ? { suspension: { ...suspension, phase: "ended" } } : {};
 }
 

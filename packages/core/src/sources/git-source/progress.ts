@@ -4,7 +4,7 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import { findDeploymentLines } from "../../delivery/application/failure.ts";
 import { services } from "../../delivery/application/state.ts";
 import { isTakenAlong } from "../../delivery/deployment/joint-rollback.ts";
-import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
+import { deployments, deploymentsOf, staysSuspended, type Deployment } from "../../delivery/deployment/state.ts";
 import { isForward } from "../../delivery/deployment/transitions.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { entrancesBehind } from "../../delivery/routing/confirmation.ts";
@@ -122,6 +122,11 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
     return { health: isEarly ? "pending" : "failed", reason: rollback };
   }
   if (applied.health === "healthy") return { health: "healthy", reason: "" };
+  // Only a person lets such a release go on, so the commit's author must learn of it. A promotion can still make the commit healthy.
+  const suspended = applied.deployments
+    .flatMap((id) => world.get(deployments, id) ?? [])
+    .find(({ row }) => staysSuspended(row, now));
+  if (suspended !== undefined) return { health: "failed", reason: `deployment ${suspended.id} is ${suspended.row.reason}` };
   for (const id of applied.deployments) {
     const state = world.get(deployments, id)?.row.state ?? "completed";
     // While it holds, it can still be rolled back.

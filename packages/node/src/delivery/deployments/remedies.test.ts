@@ -20,8 +20,22 @@ it("a release that no node can run says when it is rolled back, and is so then",
   const start = site.clock.now();
   await site.deploy(serviceText(2, 'memory = "900GiB"\ndeployment.progress_deadline = "30s"'));
   expect(site.deployment("web.2")).toMatchObject({ state: "preparing", rollsBackAt: expect.closeTo(start + 30_000, -3) });
+  expect(site.deployment("web.2").isPreparedByNodes).toBeUndefined();
   await site.pass(20_000);
   expect(site.deployment("web.2")).toMatchObject({ state: "rolled-back", rollsBackAt: null });
+});
+
+it.each([
+  ["starting", 0, true],
+  ["starting", 1, undefined],
+  ["running", 0, undefined],
+])("an instance that is %s after %i restarts counts as prepared by its node: %s", async (phase, restarts, isPrepared) => {
+  const site = await servingSite();
+  site.must("DeployApplication", "shop", site.command(serviceText(2)));
+  await site.pass(1_000);
+  site.report("web-r2", { phase, restarts, health: "unknown", message: "any words" });
+  const { reason, isPreparedByNodes } = site.deployment("web.2");
+  expect([reason, isPreparedByNodes]).toEqual([expect.stringContaining("any words"), isPrepared]);
 });
 
 it("a renamed service is told how to get its route, and that works", async () => {

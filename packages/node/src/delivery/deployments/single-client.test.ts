@@ -5,14 +5,18 @@ import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import type { Strategy } from "@aether/core/internal/delivery/release/rollout";
 import { findAlias } from "@aether/core/internal/delivery/application/alias";
 import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
-import { serviceText, servingSite } from "./testing/site.ts";
+import { showService } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { evaluateCommit } from "@aether/core/internal/sources/git-source/progress";
+import { commitCommand, plainSpec, sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
+import { serviceText, servingSite, Site, siteAtLevel } from "./testing/site.ts";
 
-async function deployForOneVisitor(fault: string, probedErrors: number, strategy: Strategy = "canary") {
+async function deployForOneVisitor(fault: string, probedErrors: number, strategy: Strategy = "canary", keys = "") {
   const site = await servingSite();
   const served = { ...noTraffic, requests: 200 };
   site.hasOneClient = true;
   site.probed = { stable: served, candidate: { ...served, errors: probedErrors } };
-  await site.deploy(serviceText(2, "", fault), strategy);
+  await site.deploy(serviceText(2, keys, fault), strategy);
   return site;
 }
 
@@ -32,6 +36,7 @@ it("errors that only the visitor gets leave the decision to a person, and the pr
   const site = await deployForOneVisitor("0.5", 0);
   await site.pass(16 * 60_000);
   expect(site.deployment("web.2")).toMatchObject({ state: "waiting", reason: expect.stringContaining("one client") });
+  expect(site.deployment("web.2").rollsBackAt).toBeNull();
   expect(site.probes.length).toBeLessThan(40);
   const finding = deploymentConditions[0]?.check(site.world.get(deployments, "web.2")!.row, "web.2", site.world, 0);
   expect(finding).toMatchObject({ next: { command: "aether app cancel web.2" } });
@@ -76,7 +81,7 @@ it("a rolling release returns its traffic only as the old instances return", asy
 it("only a forced promotion overrules the visitor, who then cannot stop the release again", async () => {
   const site = await suspendedInHold();
   expect(site.refusal({ type: "PromoteDeployment", id: "web.2" })).toMatch(/^conflict: /);
-  expect(site.refusal({ type: "CompleteDeployment", id: "web.2" })).toMatch(/only 0%/);
+  expect(site.refusal({ type: "CompleteDeployment", id: "web.2" })).toMatch(/^conflict: web.2 is suspended/);
   site.must("PromoteDeployment", "web.2", { force: true });
   await site.pass(6 * 60_000);
   expect(site.running()).toBe("web-r2 ×4");
@@ -100,12 +105,118 @@ it("a resumed release is measured again, and suspended again", async () => {
   expect(site.split()).toMatch(/web-r2 0%/);
 });
 
-it("the release goes on by itself if the stable one fails that visitor too, but only once", async () => {
+it("a visitor whom the stable release fails too suspends a release twice, and then no longer counts", async () => {
   const site = await suspendedInHold();
   site.sharedFault = "0.5";
+  await site.pass(8 * 60_000);
+  const holds = site.deployment("web.2").timeline.filter(({ what }) => what === "holding");
+  expect([holds.length, site.running()]).toEqual([3, "web-r2 ×4"]);
+});
+
+it("a passing fault of the stable release does not let a bad release through", async () => {
+  const site = await suspendedInHold();
+  site.sharedFault = "0.5";
+  while (site.deployment("web.2").isSuspended) await site.pass(1_000);
+  site.sharedFault = undefined;
+  await site.pass(8 * 60_000);
+  expect([site.deployment("web.2").isSuspended, site.split()]).toEqual([true, "web-r1 100% ×4, web-r2 0% ×4"]);
+});
+
+const ignoring = "deployment = { ignore_single_client = true }";
+
+it.each([
+  [0, "completed"],
+  [100, "rolled-back"],
+])("with ignore_single_client and %i errors of the entrance's own requests, a release is %s", async (errors, state) => {
+  const site = await deployForOneVisitor("0.5", errors, "blue-green", ignoring);
+  await site.pass(12 * 60_000);
+  expect(site.deployment("web.2").state).toBe(state);
+});
+
+it("ignore_single_client needs feature level 8", () => {
+  const site = siteAtLevel(7);
+  expect(site.refusal(site.command(serviceText(1)))).toBe("accepted");
+  expect(site.refusal(site.command(serviceText(1, ignoring)))).toMatch(/level 8/);
+});
+
+/** `web` fails its only visitor. `api` is healthy, and is released together with it. */
+async function deployTogether(webKeys: string, apiKeys: string) {
+  const blueprint = (release: number, fault: string) =>
+    serviceText(release, webKeys, fault) + serviceText(release, apiKeys, "0", "api");
+  const site = await servingSite(blueprint(1, "0"));
+  site.hasOneClient = true;
+  await site.deploy(blueprint(2, "0.5"));
+  await site.pass(60_000);
+  return site;
+}
+
+const canary = 'deployment = { strategy = "canary" }';
+const briefCanary = 'deployment = { strategy = "canary", steps = [{ percent = 50, observe = "2m" }], hold = "0s" }';
+const statesOf = (site: Site) => ["web.2", "api.2"].map((id) => site.deployment(id).state);
+
+it.each([
+  ["beside the stable release", canary, ""],
+  ["in place", "in_place = true", briefCanary],
+])("a suspended release %s is rolled back with its sibling at the deadline, also by a new leader", async (_, web, api) => {
+  const site = await deployTogether(web, api);
+  const { isSuspended, since, rollsBackAt } = site.deployment("web.2");
+  expect([isSuspended, rollsBackAt]).toEqual([true, since + 600_000]);
+  site.changeLeader();
+  await site.pass(8 * 60_000);
+  expect(statesOf(site)).toEqual(["waiting", "holding"]);
   await site.pass(3 * 60_000);
-  const { timeline, isSuspended } = site.deployment("web.2");
-  expect([timeline.filter(({ what }) => what === "holding").length, isSuspended]).toEqual([2, true]);
+  expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
+  expect(site.deployment("web.2").reason).toMatch(/^nobody promoted it within 600 s.*one client/);
+});
+
+it("a suspended release in place shows that it serves, and can be promoted", async () => {
+  const site = await deployTogether("in_place = true", briefCanary);
+  const listed = showService(site.world, site.world.get(services, "web")!, site.clock.now()).deployment;
+  expect([listed?.isSuspended, listed?.split, site.split()]).toEqual([true, 10_000, "web 100% ×4"]);
+  site.must("PromoteDeployment", "web.2", { force: true });
+  await site.pass(12 * 60_000);
+  expect(statesOf(site)).toEqual(["completed", "completed"]);
+});
+
+it("a service does not complete while the verdict on its sibling is in doubt", async () => {
+  const blueprint = (release: number, fault: string) =>
+    serviceText(release, 'deployment = { hold = "1m" }', fault) +
+    serviceText(release, 'deployment = { hold = "15s" }', "0", "api");
+  const site = await servingSite(blueprint(1, "0"));
+  site.hasOneClient = true;
+  await site.deploy(blueprint(2, "0.5"));
+  await site.pass(12 * 60_000);
+  expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
+});
+
+it("a rolling release that cannot return its traffic is rolled back at the deadline", async () => {
+  const site = await deployForOneVisitor("0.5", 0, "rolling");
+  site.must("PromoteDeployment", "web.2", { full: true });
+  await site.pass(15_000);
+  for (const node of ["a1", "a2"]) site.box(node).lacks = { process: "it is full" };
+  await site.pass(11 * 60_000);
+  expect(site.deployment("web.2").state).toBe("rolling-back");
+});
+
+it("a commit whose release stays suspended has failed, until a person promotes the release", async () => {
+  const site = new Site();
+  site.hasOneClient = true;
+  site.must("SetGitSource", "fleet", { spec: plainSpec });
+  const commit = (release: number, fault: string) => {
+    const text = `name = "shop"\n${serviceText(release, 'deployment = { hold = "1m" }', fault)}`;
+    site.try(...commitCommand(site.world, `release ${release}`, { "shop.toml": text }));
+  };
+  const evaluate = () => evaluateCommit(site.world, sourceIn(site.world), sourceIn(site.world).row.applied!, site.clock.now());
+  commit(1, "0");
+  await site.pass(30_000);
+  commit(2, "0.5");
+  await site.pass(45_000);
+  expect([site.deployment("web.2").isSuspended, evaluate().health]).toEqual([true, "pending"]);
+  await site.pass(60_000);
+  expect(evaluate()).toEqual({ health: "failed", reason: expect.stringMatching(/^deployment web.2 is suspended/) });
+  site.must("PromoteDeployment", "web.2", { force: true });
+  await site.pass(2 * 60_000);
+  expect(evaluate().health).toBe("healthy");
 });
 
 it("a paused release is suspended too, and never goes on by itself", async () => {
