@@ -4,7 +4,7 @@ import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { isInDoubt, siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
+import { holdEnd, isInDoubt, siblingsHoldEnd, siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -139,9 +139,9 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   holding({ world, service, sides, deployment, isDue }, candidate) {
     const { ready, size } = candidate;
     if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
-    const { stage, since, rollout } = deployment.row;
     if (isInDoubt(deployment.row) || (ready.length === 0 && size > 0)) return undefined;
-    return !waitsForSiblings(world, deployment) && isDue((stage?.since ?? since) + rollout.holdMs)
+    const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment));
+    return !waitsForSiblings(world, deployment) && isDue(endsAt)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
   },

@@ -1,6 +1,7 @@
 /** Builds the API's answers about services and deployments from their rows. */
 import { lifetimeOf } from "../copies/state.ts";
 import { deploymentsOf, isSuspended, isWithheld, mayRetry, type Deployment } from "../deployment/state.ts";
+import { holdEnd } from "../deployment/siblings.ts";
 import { allows } from "../deployment/transitions.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
@@ -128,7 +129,7 @@ function showJob(world: World, job: Workload, now: number): JobShown {
 
 export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {
   const { release, rollout, from, cause, state, reason, by, requestedAt, since, together } = row;
-  const until = state === "holding" ? (row.stage?.since ?? since) + rollout.holdMs : stageEnd(row);
+  const until = state === "holding" ? holdEnd(row) : stageEnd(row);
   // The row keeps its last split also after a rollback has begun. Such a deployment shows 0.
   const keepsSplit = allows(state, "rollback-requested") || state === "draining" || state === "completed";
   const workload = workloadName(service.id, release);

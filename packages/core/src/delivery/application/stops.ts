@@ -13,7 +13,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { activeOf, deploymentsOf, type Deployment } from "../deployment/state.ts";
-import { waitsForSiblings } from "../deployment/siblings.ts";
+import { siblingsHoldEnd, waitsForSiblings } from "../deployment/siblings.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { workloadName } from "../release/release.ts";
 import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
@@ -56,7 +56,7 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   // The deployment of a stopped service ends within moments. An instance that started before that would fail its deadlines.
   const deployment = findForwardDeployment(world, service.id);
   // Its siblings may take long, or need this very service. So it starts with the new release, and can still be rolled back with them.
-  const isInTheWay = deployment !== undefined && !(kind === "start" && waitsForSiblings(world, deployment));
+  const isInTheWay = deployment !== undefined && !(kind === "start" && holdsForSiblings(world, deployment));
   if (isInTheWay) return `deployment ${deployment.id} to end`;
   const queued = kind === "start" ? findDeploymentBeforeStart(world, service) : undefined;
   if (queued !== undefined) return `deployment ${queued.id} and its jobs to end`;
@@ -71,6 +71,9 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   const hint = `to stop now: aether app stop ${fullNameOf(world, service.id)}`;
   return job && `the run of job ${fullNameOf(world, job.id)} to end; ${hint}`;
 }
+
+const holdsForSiblings = (world: World, deployment: Deployment): boolean =>
+  waitsForSiblings(world, deployment) || (deployment.row.state === "holding" && siblingsHoldEnd(world, deployment) > 0);
 
 /** The deployment that has begun and still heads for its candidate. */
 export function findForwardDeployment(world: World, service: string): Deployment | undefined {

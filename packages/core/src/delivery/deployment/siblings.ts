@@ -14,3 +14,12 @@ export const isInDoubt = ({ stage }: DeploymentRow): boolean =>
 export const waitsForSiblings = (world: World, deployment: Deployment): boolean =>
   deployment.row.state === "holding" &&
   siblingsOf(world, deployment).some(({ row }) => isInDoubt(row) || !["holding", "draining", "completed"].includes(phaseOf(row)));
+
+/** When the deployment's own hold is over. */
+export const holdEnd = ({ stage, since, rollout }: DeploymentRow): number => (stage?.since ?? since) + rollout.holdMs;
+
+/** When the holds of its siblings are over; 0 without any. A verdict can take a sibling back until then, and all others with it. */
+export function siblingsHoldEnd(world: World, deployment: Deployment): number {
+  const holding = siblingsOf(world, deployment).filter(({ row }) => phaseOf(row) === "holding" && row.rollout.holdMs > 0);
+  return Math.max(0, ...holding.map(({ row }) => holdEnd(row)));
+}

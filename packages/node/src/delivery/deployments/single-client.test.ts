@@ -189,6 +189,20 @@ it("a service does not complete while the verdict on its sibling is in doubt", a
   expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
 });
 
+it("a service keeps its way back through its sibling's hold, and completes with it", async () => {
+  const blueprint = (release: number, fault: string) =>
+    serviceText(release, 'deployment = { strategy = "blue-green" }', fault) + serviceText(release, "in_place = true", "0", "api");
+  const site = await servingSite(blueprint(1, "0"));
+  site.hasOneClient = true;
+  await site.deploy(blueprint(2, "0.5"));
+  await site.pass(12 * 60_000);
+  expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
+  await site.deploy(blueprint(3, "0"));
+  await site.pass(11 * 60_000);
+  expect(site.running()).toBe("api ×4, web-r3 ×4");
+  expect(site.deployment("api.3").state).toBe("completed");
+});
+
 it("a rolling release that cannot return its traffic is rolled back at the deadline", async () => {
   const site = await deployForOneVisitor("0.5", 0, "rolling");
   site.must("PromoteDeployment", "web.2", { full: true });
