@@ -235,7 +235,7 @@ export const featureTable = {
   hostNames: { level: 8, agents: true, title: "host names of containers" },
   dnsProxy: { level: 8, agents: true, title: "DNS proxies for Compose services" },
   clientCounts: { level: 8, title: "counts of requests by client" },
-  ignoredClients: { level: 8, title: "`ignore_single_client` in blueprints" },
+  ignoredClients: { level: 8, title: "blueprints with `ignore_single_client`" },
   imageTags: { level: 8, title: "tags beside the digests of images" },
   completedServices: { level: 8, title: "services that run once" },
   processSettings: { level: 8, agents: true, title: "`ulimits` and `groups` of containers" },

@@ -203,6 +203,19 @@ it("a service keeps its way back through its sibling's hold, and completes with 
   expect(site.deployment("api.3").state).toBe("completed");
 });
 
+it("a stopped service starts during its sibling's hold, and a suspension does not start its earlier release", async () => {
+  const blueprint = (release: number, fault: string) =>
+    serviceText(release, "", fault) + serviceText(release, 'deployment = { hold = "5m" }', "0", "api");
+  const site = await servingSite(blueprint(1, "0"));
+  site.hasOneClient = true;
+  await site.order("StopService", "web");
+  await site.pass(10_000);
+  await site.deploy(blueprint(2, "0.5"));
+  await site.order("StartService", "web");
+  await site.pass(60_000);
+  expect([site.deployment("web.2").isSuspended, site.running()]).toEqual([true, "api-r1 ×4, api-r2 ×4, web-r2 ×4"]);
+});
+
 it("a rolling release that cannot return its traffic is rolled back at the deadline", async () => {
   const site = await deployForOneVisitor("0.5", 0, "rolling");
   site.must("PromoteDeployment", "web.2", { full: true });
