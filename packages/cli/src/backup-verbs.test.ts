@@ -30,6 +30,7 @@ class Member {
   unfilled: readonly string[] = [];
   keptOfWal = kept;
   deadNode: string | undefined;
+  lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
   readonly requests: string[] = [];
@@ -41,15 +42,16 @@ class Member {
     const shell = { ...quietShell, out: print, err: print };
     const api = {
       call: async (method: string, path: string, options: { body?: { task?: object } }) =>
-        method === "GET" ? this.#read(path) : this.#request(path, options.body?.task),
+        method === "GET" ? this.#read(path) : this.#request(path, options.body),
       bytes: async (path: string) => this.#list(path),
     };
     const names = { application: "shop", name: "shop", scope: {}, workload: "db", given: "db.0" };
     return { api, call: parsed.call, shell, ...names } as unknown as Target & MachineSession;
   }
 
-  #request(path: string, task: object = {}): object {
-    this.requests.push([path.split("/")[3], ...Object.values(task)].join(" "));
+  #request(path: string, body: { task?: object } = {}): object {
+    this.lastBody = body;
+    this.requests.push([path.split("/")[3], ...Object.values(body.task ?? {})].join(" "));
     this.readsUntilReady = 2;
     return { answer: { job: "job", jobs: ["job"] } };
   }
@@ -86,40 +88,24 @@ it.each([
   const member = new Member();
   await restore(member.open(line));
   expect(member.requests).toHaveLength(1);
+  expect(member.lastBody).not.toHaveProperty("lostVolumes");
   expect(member.readsUntilReady).toBe(0);
   expect(member.printed).not.toContain("warning");
 });
 
-describe("a restore that is confirmed for a dead node", () => {
-  function open(line: string, deadNodeAtAnswer: string | undefined) {
-    const member = new Member();
-    member.deadNode = "a1";
-    const session = member.open(line);
-    const ask = async (): Promise<string> => {
-      member.deadNode = deadNodeAtAnswer;
-      return line.split(" ")[2] ?? "";
-    };
-    return { member, session: { ...session, shell: { ...session.shell, inIsTerminal: true, ask } } };
-  }
-
-  it.each([
-    ["volume restore db.0.data", restoreVolume],
-    ["app restore shop", restoreApplication],
-  ])("`%s` replaces nothing if the node has returned during the question", async (line, restore) => {
-    const { member, session } = open(line, undefined);
-    await expect(restore(session)).rejects.toThrow("db.0.data is available again");
-    expect(member.requests).toEqual([]);
-  });
-
-  it.each([
-    ["volume restore db.0.data", "a1"],
-    ["volume restore db.0.data --node a1", undefined],
-    ["volume restore db.0.data --undo", undefined],
-  ])("`%s` goes on if the node stays dead, or is waited for", async (line, deadNode) => {
-    const { member, session } = open(line, deadNode);
-    await restoreVolume(session);
-    expect(member.requests).toHaveLength(1);
-  });
+it.each([
+  ["volume restore db.0.data", restoreVolume, ["db.0.data"]],
+  ["app restore shop", restoreApplication, disks],
+])("`%s` tells the member of the dead node that its question has shown", async (line, restore, lost) => {
+  const member = new Member();
+  member.deadNode = "a1";
+  const session = member.open(line);
+  const ask = async (): Promise<string> => {
+    member.deadNode = undefined;
+    return line.split(" ")[2] ?? "";
+  };
+  await restore({ ...session, shell: { ...session.shell, inIsTerminal: true, ask } });
+  expect(member.lastBody).toMatchObject({ lostVolumes: lost.map((volume) => ({ volume, node: "a1" })) });
 });
 
 it("the plan of the cluster's restore promises no start, also as JSON", async () => {

@@ -1,3 +1,4 @@
+import { consentToLoss, type LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -6,7 +7,6 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { refuseLapsedConsent, type PlannedVolume } from "../../storage/volume/lapsed-consent.ts";
 import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
@@ -20,8 +20,8 @@ interface Choice {
   readonly volumes: readonly string[];
   /** What becomes of the present data, for people. */
   readonly plan: string;
-  /** Only for a backup, which can be restored without the volumes' nodes. */
-  readonly planned?: readonly PlannedVolume[];
+  /** Not for a snapshot, which needs the volumes' nodes. */
+  readonly consent?: LossConsent;
 }
 
 /** `aether app restore NAME`. */
@@ -32,17 +32,16 @@ export async function restoreApplication(target: Target): Promise<void> {
   refuseMixedSources(target);
   const sets = await readSets(target);
   if (call.switched("accept-partial")) return acceptPartial(target, sets);
-  const { source, what, volumes, plan, planned = [] } = await chooseSource(target, sets);
+  const { source, what, volumes, plan, consent } = await chooseSource(target, sets);
 
   shell.err(plan);
   const question = `this replaces the data of ${countText(volumes)} of ${name} with ${what}, and stops their instances meanwhile`;
   await confirmByName(shell, question, name, call.switched("yes"));
   const awaitInstances = await prepareWait(target, volumes);
-  await refuseLapsedConsent(api, planned);
   const { applicationBackups } = clientOf(api);
   const { answer } = await ("snapshot" in source
     ? applicationBackups.revert(application, once({ body: { ...scope, ...source } }))
-    : applicationBackups.restore(application, once({ body: { ...scope, ...source } })));
+    : applicationBackups.restore(application, once({ body: { ...scope, ...source, ...consent } })));
   if (call.switched("detach"))
     return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
 
@@ -94,7 +93,7 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes,
     plan: formatSetRestorePlan(known.volumes, volumes) + leftOutText(known, "the restore does not change"),
-    planned: known.volumes.filter(({ volume }) => volumes.includes(volume)),
+    consent: consentToLoss(known.volumes),
   };
 }
 
@@ -106,7 +105,12 @@ function chooseUndo({ name }: Target, sets: SetsShown): Choice {
       `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
       `for its backups: aether app backup list ${name}`,
     );
-  return { source: { backup: undo.id, undo: true }, what: `what they held until ${momentText(undo.at)}`, ...planUndo(sets) };
+  return {
+    source: { backup: undo.id, undo: true },
+    what: `what they held until ${momentText(undo.at)}`,
+    ...planUndo(sets),
+    consent: consentToLoss(sets.volumes),
+  };
 }
 
 async function requireRestored(target: Target, jobs: readonly JobShown[]): Promise<void> {

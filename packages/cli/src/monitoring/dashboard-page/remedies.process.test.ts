@@ -97,6 +97,26 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
     await expect.poll(() => visit(), patiently).toBe("rows: /saved/later");
   });
 
+  it.each([
+    ["#/applications/notes", "notes"],
+    ["#/volumes/web.0.data", "web.0.data"],
+  ])("at %s restores nothing that was agreed to while its node seemed dead", async (hash, word) => {
+    // Only the page is told that the node is dead, so the member finds that the node has returned.
+    onTestFinished(() => tab.page.unrouteAll({ behavior: "ignoreErrors" }));
+    await tab.goTo("#/");
+    await tab.page.route(/\/v1\/(?:volume-backups\/web.0.data|applications\/notes\/backups)(?:\?|$)/, async (route) => {
+      const text = await (await route.fetch()).text();
+      const body = text.replaceAll('"restorePlan":{', `"restorePlan":{"staysOn":"${dataNode}",`);
+      await route.fulfill({ contentType: "application/json", body });
+    });
+    await tab.goTo(hash);
+    await press("Backups", "Restore");
+    await tab.sees(`stays on ${dataNode}`, dialog());
+    await dialog().getByLabel(`Type ${word} to confirm`).fill(word);
+    await dialog().getByRole("button", { name: "Restore", exact: true }).click();
+    await tab.sees("is available again", dialog());
+  });
+
   it("takes back the change that `why` names", async () => {
     await aether("workload stop notes/web.0");
     await press("Why", "Start again");

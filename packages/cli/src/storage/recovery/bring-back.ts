@@ -28,7 +28,7 @@ export function bringBack(
     isLost,
     requestPromotion: (volume, body) => clientOf(api).workloads.promoteVolume(volume, once({ body })),
     awaitPromotion: (volume, from, to) => awaitPromotion(session, volume, from, to),
-    requestJob: (volume, task) => requestJob(api, volume, task),
+    requestJob: (volume, task, consent) => requestJob(api, volume, task, consent),
     async awaitRestore(job) {
       const { outcome } = await awaitJob(session, job);
       shell.err(formatRestoredSecrets([outcome]));

@@ -1,4 +1,5 @@
 /** `aether workload restore NAME`: in place, or as a new workload. The latter also serves a cluster that does not have the machine. */
+import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { withoutFirstImages } from "@aether/core/internal/storage/job/machine-files";
 import { keysNotCloned } from "@aether/core/internal/storage/vm-snapshot/clone-spec";
@@ -17,7 +18,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { readCatalog } from "../volume/backup-api.ts";
-import { refuseLapsedConsent } from "../volume/lapsed-consent.ts";
 import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
@@ -125,8 +125,13 @@ async function restoreInPlace(chosen: Chosen, { definition, names }: Contents, w
     call.switched("yes"),
   );
   if (changes.length > 0) await uploadBootFiles(chosen, definition.template);
-  await refuseLapsedConsent(api, planned, call.text("node"));
-  const body = { backup, names, ...nodeOf(session), ...(changes.length > 0 && { template: definition.template }) };
+  const body = {
+    backup,
+    names,
+    ...nodeOf(session),
+    ...(changes.length > 0 && { template: definition.template }),
+    ...consentToLoss(planned),
+  };
   return { workload, written: await clientOf(api).vmBackups.restore(source.instance, once({ body })) };
 }
 

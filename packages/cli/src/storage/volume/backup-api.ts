@@ -1,5 +1,6 @@
 /** Requests jobs on volumes, follows them, and reads catalogs: the cluster's list of a volume's backups and snapshots. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
 import type { CatalogShown, JobShown, Undo } from "@aether/core/internal/storage/backup/shapes";
 import { anyVolumeIdPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
@@ -89,9 +90,10 @@ export async function runJob(
   volume: string,
   task: JobTask,
   words: (job: JobShown) => string,
+  consent: LossConsent = {},
 ): Promise<JobShown> {
   const { api, call, shell } = session;
-  const id = await requestJob(api, volume, task);
+  const id = await requestJob(api, volume, task, consent);
   const isDetached = call.switched("detach");
   const job = isDetached ? await clientOf(api).volumeBackups.job(id) : requireSuccess(await followJob(session, id));
   printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume job list ${volume}` : words(job));
@@ -116,8 +118,8 @@ export async function listBackups(session: Session, volume: string, from: string
   return requireSuccess(await followJob(session, await requestJob(session.api, volume, { kind: "list", from }), 120_000)).outcome;
 }
 
-export async function requestJob(api: Api, volume: string, task: JobTask): Promise<string> {
-  const { answer } = await clientOf(api).volumeBackups.request(volume, once({ body: { task } }));
+export async function requestJob(api: Api, volume: string, task: JobTask, consent: LossConsent = {}): Promise<string> {
+  const { answer } = await clientOf(api).volumeBackups.request(volume, once({ body: { task, ...consent } }));
   return answer.job;
 }
 

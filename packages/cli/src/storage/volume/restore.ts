@@ -1,3 +1,4 @@
+import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
 import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { isPartial } from "@aether/core/internal/storage/job/state";
@@ -11,7 +12,6 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, readUndo, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath, readBackup } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
-import { refuseLapsedConsent } from "./lapsed-consent.ts";
 import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -51,13 +51,12 @@ export async function restoreVolume(session: Session): Promise<void> {
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
   const awaitInstances = await prepareWait(session, [id]);
-  const needsPresentData = task.kind === "rollback" || isPartial(task);
-  if (!needsPresentData) await refuseLapsedConsent(api, [{ volume: id, restorePlan }], targetNode);
   const { outcome } = await runJob(
     session,
     id,
     task,
     ({ node }) => `${path && `${path} in `}${id} on ${node} is restored from ${what}`,
+    consentToLoss([{ volume: id, restorePlan }]),
   );
   shell.err(excludedText(outcome));
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: the replaced data is not kept: ${outcome.kept.whyNot}\n`);

@@ -1,23 +1,49 @@
-/** A person who restores a dead node's volume gives up data that seems lost. That consent lapses if the node returns before the swap. */
+/**
+ * A person who restores a dead node's volume gives up data that seems lost. That consent lapses if the node returns before the swap. For the
+ * time between the plan and the request, the request names the volumes that seemed lost. From then on, the job records the absent node.
+ */
 import { agents } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { isResponding, placementsOf } from "../failover/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
-import type { JobTask } from "../job/shapes.ts";
+import type { JobTask, LostVolume } from "../job/shapes.ts";
 import { isOpen, replacesData, type VolumeJobRow } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
+import { planRestore } from "./replaced-data.ts";
 import { needsData } from "./target.ts";
 
-/** For the event that requests a job. A task that needs the present data waits for its node on purpose. */
+/** A task that needs the present data, or that names the node, waits for that node on purpose. */
+const givesUpNode = (task: JobTask, node: string): boolean =>
+  replacesData(task) && !needsData(task) && !("node" in task && task.node === node);
+
+/** The data may be back because its node has returned, or because a replica has taken over. */
+export function lapsedConsentRefusal(
+  world: World,
+  volume: string,
+  task: JobTask,
+  lostVolumes: readonly LostVolume[] = [],
+): Rejection | null {
+  const lost = lostVolumes.find((each) => each.volume === volume);
+  if (lost === undefined || !givesUpNode(task, lost.node)) return null;
+  const plan = planRestore(world, volume);
+  if (plan === undefined || plan.staysOn === lost.node) return null;
+  return reject(
+    "conflict",
+    `${volume} is available again, and its data may be newer; nothing was replaced`,
+    "if you still want to replace that data, restore again",
+  );
+}
+
+/** For the event that requests a job. */
 export function absentField(world: World, volume: string, task: JobTask): Pick<VolumeJobRow, "absent"> {
-  if (!replacesData(task) || needsData(task) || !supports(world, "lapsingRestores")) return {};
+  if (!supports(world, "lapsingRestores")) return {};
   const row = world.get(volumes, volume)?.row;
   if (row?.wanted !== "kept" || !row.used || isShared(row.driver) || isResponding(world, row.node)) return {};
-  const isAwaited = "node" in task && task.node === row.node;
   const incarnation = findCandidate(world, row.node)?.incarnation;
-  return isAwaited || incarnation === undefined ? {} : { absent: { node: row.node, incarnation } };
+  return !givesUpNode(task, row.node) || incarnation === undefined ? {} : { absent: { node: row.node, incarnation } };
 }
 
 /** Why the job has lost its consent, or null. */

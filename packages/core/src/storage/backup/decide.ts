@@ -29,6 +29,7 @@ import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJo
 import { isAllDisks } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { lapsedConsentRefusal } from "./absent-node.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
 import { award, planDispatch, runsBeside } from "./dispatch.ts";
 import { drillExcess } from "./drills.ts";
@@ -47,10 +48,14 @@ export const volumeJobRules = [
 
 export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume job list");
 
-function decideRequest(world: World, { id: volume, task }: typeof RequestVolumeJob.Type, context: DecideContext): Decision {
+function decideRequest(
+  world: World,
+  { id: volume, task, lostVolumes }: typeof RequestVolumeJob.Type,
+  context: DecideContext,
+): Decision {
   // Another tenant's volume gets the same answer as a volume that does not exist.
   if (!maySeeVolume(world, context.actor, volume)) return noVolume(volume);
-  const refusal = requestRefusal(world, context, volume, task);
+  const refusal = requestRefusal(world, context, volume, task) ?? lapsedConsentRefusal(world, volume, task, lostVolumes);
   if (refusal !== null) return refusal;
 
   const newJobId = jobId(volume, context.bits);

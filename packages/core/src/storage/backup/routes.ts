@@ -2,8 +2,7 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, listQuery, named, nextPage, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import { CancelVolumeJob, RequestVolumeJob } from "../job/commands.ts";
-import { JobTask } from "../job/shapes.ts";
+import { CancelVolumeJob, requestFields, RequestVolumeJob } from "../job/commands.ts";
 import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { noJob } from "./decide.ts";
@@ -63,9 +62,10 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     path: "/v1/volumes/{id}/jobs",
     summary: "Ask for a snapshot, backup, verification or restore",
     success: writtenWith({ job: Schema.String }),
-    description: "`answer.job` is the new job's id.",
+    description:
+      "`answer.job` is the new job's id. A restore is refused if its plan had `staysOn`, `lostVolumes` repeats that, and the volume is available again.",
     params,
-    payload: Schema.Struct({ task: JobTask }),
+    payload: Schema.Struct(requestFields),
     command: (_world, request) => RequestVolumeJob.unparsed(request.params.id, request.payload),
   }),
   jobs: route({

@@ -3,13 +3,15 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { text } from "../../kernel/fields.ts";
-import { JobReport, JobTask, VolumeId } from "./shapes.ts";
+import { JobReport, JobTask, lossConsentFields, VolumeId } from "./shapes.ts";
 
 const operator = { roles: ["operator"], tenants: "own" } as const;
 const JobId = text(140);
 
+export const requestFields = { task: JobTask, ...lossConsentFields };
+
 /** Its id is the volume's. The answer is `{job}`. */
-export const RequestVolumeJob = defineCommand({ ...operator, type: "RequestVolumeJob", id: VolumeId, fields: { task: JobTask } });
+export const RequestVolumeJob = defineCommand({ ...operator, type: "RequestVolumeJob", id: VolumeId, fields: requestFields });
 export const CancelVolumeJob = defineCommand({ ...operator, type: "CancelVolumeJob", id: JobId, fields: {} });
 export const ReportVolumeJob = defineCommand({
   type: "ReportVolumeJob",

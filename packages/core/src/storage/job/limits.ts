@@ -3,6 +3,8 @@
 export const volumeIdPattern = /^(?=.{5,128}$)[a-z][a-z0-9-]*\.[\w-]+\.[a-z][a-z0-9-]*$/;
 export const snapshotNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
 export const backupsListedMax = 200;
+/** One entry of the log requests the jobs of all volumes of a set. */
+export const setVolumesMax = 200;
 export const snapshotsMax = 100;
 export const othersMax = 20;
 export const faultCharsMax = 600;

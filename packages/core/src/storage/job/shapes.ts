@@ -12,6 +12,7 @@ import {
   excludedMax,
   faultCharsMax,
   othersMax,
+  setVolumesMax,
   snapshotNamePattern,
   snapshotsMax,
   carriedSecretsMax,
@@ -70,6 +71,13 @@ export const JobTask = Schema.Union([
   Schema.Struct({ kind: kind("drill"), backup: optional(BackupId) }),
 ]);
 export type JobTask = typeof JobTask.Type;
+
+/** A volume that a restore's plan has shown on a node that did not answer. */
+export const LostVolume = Schema.Struct({ volume: VolumeId, node: NodeName });
+export type LostVolume = typeof LostVolume.Type;
+
+/** Of a request that replaces data. It is refused if one of these volumes is available again. Feature level 8. */
+export const lossConsentFields = { lostVolumes: optional(listOf(LostVolume, setVolumesMax)) };
 
 /** A machine's disks, and the volume for its firmware's state. */
 export const machineVolumesMax = 17;

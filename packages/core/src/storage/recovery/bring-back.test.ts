@@ -13,11 +13,12 @@ async function recover(isLost: RecoveryClient["isLost"]) {
   const requests: string[] = [];
   const client: RecoveryClient = {
     readVolume: async () => ({ node: "n2" }) as VolumeShown,
-    readCatalog: async () => ({ jobs: [] }) as unknown as CatalogShown,
+    readCatalog: async (volume) => ({ volume, jobs: [], restorePlan: { staysOn: "n2" } }) as unknown as CatalogShown,
     isLost,
     requestPromotion: async (volume) => requests.push(`promote ${volume}`),
     awaitPromotion: () => Promise.resolve(),
-    requestJob: async (volume) => String(requests.push(`restore ${volume}`)),
+    requestJob: async (volume, _task, { lostVolumes }) =>
+      String(requests.push(`restore ${volume} without ${lostVolumes?.[0]?.node}`)),
     awaitRestore: () => Promise.resolve(),
     describeFailure: (error) => (error as Error).message,
   };
@@ -26,7 +27,7 @@ async function recover(isLost: RecoveryClient["isLost"]) {
 }
 
 it("replicas are promoted before backups are restored", async () => {
-  expect(await recover(async () => true)).toEqual({ requests: ["promote db", "restore files"], notBack: [] });
+  expect(await recover(async () => true)).toEqual({ requests: ["promote db", "restore files without n2"], notBack: [] });
 });
 
 it("no older copy replaces a volume that has come back since the plan", async () => {

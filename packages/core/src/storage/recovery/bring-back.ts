@@ -2,6 +2,7 @@
  * Carries out a plan of plan.ts, for the command and for the dashboard. A volume that fails holds up no other. Each step first reads what
  * an interrupted run has left, so a run needs no record.
  */
+import { consentToLoss, type LossConsent } from "../backup/lost-volumes.ts";
 import type { CatalogShown } from "../backup/shapes.ts";
 import type { JobTask } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
@@ -16,7 +17,7 @@ export interface RecoveryClient {
   requestPromotion(volume: string, body: { readonly maxLossMs: number }): Promise<unknown>;
   awaitPromotion(volume: string, from: string, to: string): Promise<void>;
   /** Resolves with the job's id. */
-  requestJob(volume: string, task: JobTask): Promise<string>;
+  requestJob(volume: string, task: JobTask, consent: LossConsent): Promise<string>;
   awaitRestore(job: string): Promise<void>;
   /** Throws an error that is a defect. */
   describeFailure(error: unknown): string;
@@ -33,7 +34,7 @@ export async function bringVolumesBack(client: RecoveryClient, plan: readonly Vo
   for (const { volume, name, source } of orderRecoveries(plan)) {
     try {
       if (source.kind === "replica" && (await client.isLost(volume))) await promote(client, volume, source.node);
-      if (source.kind === "backup" && (await client.isLost(volume))) await restore(client, volume, source.backup);
+      if (source.kind === "backup") await restoreIfLost(client, volume, source.backup);
       if (source.kind === "none") notBack.push({ volume, what: `${name}: ${source.why}`, command: source.command });
     } catch (error) {
       notBack.push({
@@ -54,7 +55,10 @@ async function promote(client: RecoveryClient, volume: string, to: string): Prom
   await client.awaitPromotion(volume, from, to);
 }
 
-async function restore(client: RecoveryClient, volume: string, backup: string): Promise<void> {
-  const open = findOpenRestore(await client.readCatalog(volume));
-  await client.awaitRestore(open?.id ?? (await client.requestJob(volume, { kind: "restore", from: volume, backup })));
+async function restoreIfLost(client: RecoveryClient, volume: string, backup: string): Promise<void> {
+  // The catalog is read first, so that a node which returns after `isLost` is refused by the member.
+  const catalog = await client.readCatalog(volume);
+  if (!(await client.isLost(volume))) return;
+  const task = { kind: "restore", from: volume, backup } as const;
+  await client.awaitRestore(findOpenRestore(catalog)?.id ?? (await client.requestJob(volume, task, consentToLoss([catalog]))));
 }

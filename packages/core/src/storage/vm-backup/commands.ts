@@ -3,7 +3,7 @@ import { defineCommand } from "../../kernel/define.ts";
 import { listOf, matching, NodeName } from "../../kernel/fields.ts";
 import { Repository } from "../../workloads/spec/backup.ts";
 import { Name, Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { BackupId } from "../job/shapes.ts";
+import { BackupId, lossConsentFields } from "../job/shapes.ts";
 
 const optional = Schema.optionalKey;
 const Instance = matching(/^[a-z][a-z0-9-]{0,39}\.[\w-]{1,63}$/, "WORKLOAD.SLOT");
@@ -16,7 +16,7 @@ const sourceFields = {
   node: optional(NodeName),
 };
 /** `template`: the backup's. Without it the machine keeps its definition. */
-export const restoreFields = { ...sourceFields, template: optional(Template) };
+export const restoreFields = { ...sourceFields, template: optional(Template), ...lossConsentFields };
 /** `from`: the instance of which the backup was made. `definition`: the backup's. */
 export const restoreAsFields = { ...sourceFields, from: Instance, definition: WorkloadSpec, stopped: optional(Schema.Boolean) };
 export const drillFields = { backup: optional(BackupId) };

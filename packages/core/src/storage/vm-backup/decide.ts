@@ -37,7 +37,7 @@ import { cloneSpec } from "../vm-snapshot/clone-spec.ts";
 import { volumes } from "../volume/state.ts";
 import { BackUpVm, DrillVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
 import { readerSpec, readerVolumeOf } from "./reader.ts";
-import { absentField } from "../backup/absent-node.ts";
+import { absentField, lapsedConsentRefusal } from "../backup/absent-node.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 interface Subject {
@@ -125,7 +125,8 @@ function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decis
   const disks = chooseDisks(workload.id, slot, spec, command.names);
   if ("rejected" in disks) return disks;
   const task = restoreTask(command.id, command);
-  const refusal = disksRefusal(subject, disks, task) ?? separationRefusal(subject, disks, command.node);
+  const [lapsed = null] = disks.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, task, command.lostVolumes) ?? []);
+  const refusal = disksRefusal(subject, disks, task) ?? separationRefusal(subject, disks, command.node) ?? lapsed;
   if (refusal !== null) return refusal;
 
   const restored = command.template && { ...command.template, volumes: spec.template.volumes };

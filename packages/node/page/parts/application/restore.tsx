@@ -1,5 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
 import { formatSetRestorePlan, planUndo, whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";
@@ -25,7 +26,9 @@ export function RestoreApplication(props: Props) {
       command={aether`app restore ${name} --backup ${backup} --undo?${undo}`}
       path={path}
       read={() => readPlan(props)}
-      apply={({ source }) => request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }) } })}
+      apply={({ sets, source }) =>
+        request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }), ...consentToLoss(sets.volumes) } })
+      }
       done="The restore has begun."
     >
       {({ sets, source, plan }) => (

@@ -79,8 +79,8 @@ async function recover(node: string, plan: readonly VolumeRecovery[], { report }
     isLost: (volume) => isStillLost(node, volume),
     requestPromotion: (volume, body) => post(apiPaths.workloads.promoteVolume(volume), body),
     awaitPromotion: (volume, _from, to) => awaitPromotion(volume, to, reportWait),
-    requestJob: async (volume, task) =>
-      (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), { task })).answer.job,
+    requestJob: async (volume, task, consent) =>
+      (await post<{ answer: { job: string } }>(apiPaths.volumeBackups.request(volume), { task, ...consent })).answer.job,
     awaitRestore: (job) => awaitRestore(job, (why) => reportWait(`${job}: ${why}`)),
     describeFailure: (error) => problemOf(error).message,
   };

@@ -19,6 +19,7 @@ import { Loaded, Time } from "../basics.tsx";
 import { Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
 import { StakesOf } from "../stakes.tsx";
+import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
 import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 export interface VolumeProps {
@@ -30,7 +31,7 @@ export interface VolumeProps {
 /** The request of an action that starts a job. */
 export const jobOf = (id: string, task: (answers: Answers) => JobTask) => ({
   path: apiPaths.volumeBackups.request(id),
-  body: (answers: Answers) => ({ task: task(answers) }),
+  body: (answers: Answers) => ({ task: task(answers), ...lossConsentIn(answers) }),
 });
 
 export function VolumeTools({ volume, catalog }: VolumeProps) {
@@ -109,6 +110,7 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
         {volume?.inUse === true &&
           ` ${volume.users ? "Each of its users" : "Its instance"} stops for the swap, and starts again.`}
       </p>
+      <SeenAsLost catalog={catalog} />
       <TypedName name={id} />
     </Action>
   );
@@ -129,6 +131,7 @@ export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
       <p>
         It gets what it held until <Time at={undo.at} exact />, and its users restart. {replacedText(catalog)}
       </p>
+      <SeenAsLost catalog={catalog} />
       <TypedName name={id} />
     </Action>
   );

@@ -13,6 +13,7 @@ import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { replacedText } from "./actions.tsx";
 import { OpenJobs, useJobs } from "./jobs.tsx";
+import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
 
 type Props = Slots["workload.cards"];
 
@@ -107,7 +108,7 @@ const BackupTools = ({ workload, instance, disks, backup }: ToolsProps) => (
       kind="danger"
       command={aether`workload restore ${instance} --backup ${backup} --keep-definition`}
       path={apiPaths.vmBackups.restore(instance)}
-      body={() => ({ backup })}
+      body={(answers) => ({ backup, ...lossConsentIn(answers) })}
       done="The restore has begun."
     >
       <p>
@@ -129,6 +130,7 @@ function Replaced({ volume }: { readonly volume: string }) {
       {(catalog) => (
         <p>
           <b>{volume}</b>: {replacedText(catalog)}
+          <SeenAsLost catalog={catalog} />
         </p>
       )}
     </Loaded>

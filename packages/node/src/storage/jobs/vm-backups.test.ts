@@ -50,6 +50,12 @@ async function stage(m: MachineMarket, node = "a1"): Promise<void> {
   expect(openJob(m, node).row.state).toBe("swapping");
 }
 
+it("a machine's restore that was agreed to for a dead node is refused once that node answers", async () => {
+  const m = await running();
+  const lostVolumes = [{ volume: "pc.0.data", node: "a1" }];
+  expect(refusal(m, "RestoreVm", "pc.0", { backup, lostVolumes })).toContain("pc.0.data is available again");
+});
+
 describe("a machine's backup", () => {
   it("has the disks and the definition that the machine runs with, while an update waits for its restart", async () => {
     const m = await running();

@@ -2,14 +2,19 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../../kernel/define.ts";
 import { Name } from "../../../workloads/spec/spec.ts";
-import { SetId, SnapshotName } from "../../job/shapes.ts";
+import { lossConsentFields, SetId, SnapshotName } from "../../job/shapes.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
 
 /** `service` is an id. */
 export const scopeFields = { service: Schema.optionalKey(Name) };
 /** With `undo`, `backup` is the id of a restore, and the volumes go back to the data that this restore has replaced. */
-export const restoreFields = { ...scopeFields, backup: SetId, undo: Schema.optionalKey(Schema.Literal(true)) };
+export const restoreFields = {
+  ...scopeFields,
+  backup: SetId,
+  undo: Schema.optionalKey(Schema.Literal(true)),
+  ...lossConsentFields,
+};
 
 /** The answer of these two is `{id, jobs}`. */
 export const BackUpApplication = defineCommand({ ...operator, type: "BackUpApplication", fields: scopeFields });

@@ -11,9 +11,11 @@ import { fullNameOf } from "../../../workloads/names/names.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobCancelOrdered } from "../../job/events.ts";
+import { setVolumesMax } from "../../job/limits.ts";
 import type { JobTask } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
+import { lapsedConsentRefusal } from "../absent-node.ts";
 import { findJobsInTheWay } from "../decide.ts";
 import { requestRefusal } from "../request-refusals.ts";
 import { cancelAll, pass } from "./advance.ts";
@@ -23,7 +25,6 @@ import {
   listKnownSets,
   listMembers,
   listReplacedBy,
-  membersMax,
   servicesOf,
   type KnownSet,
   type Member,
@@ -64,15 +65,15 @@ export function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseMember
     if (!supports(world, "backupSets")) return refuseFeature("backupSets", "this");
     const name = nameOf(world, scope);
     const members = chooseMembers(world, command);
-    if (members.length > membersMax)
-      return reject("too_large", `${name} has more than ${membersMax} volumes`, "name one service at a time");
+    if (members.length > setVolumesMax)
+      return reject("too_large", `${name} has more than ${setVolumesMax} volumes`, "name one service at a time");
     if (members.length > 0) return rule(world, command, context, members);
     const { leftOut } = listMembers(world, scope);
     if (leftOut.length === 0) return reject("conflict", `${name} has no volume`, "see: aether volume list");
     if (leftOut.some((volume) => isCovered(world, volume)))
       return reject(
         "conflict",
-        `the volumes of ${name} are on nodes that are away, or are more than ${membersMax}`,
+        `the volumes of ${name} are on nodes that are away, or are more than ${setVolumesMax}`,
         "take them one by one; see: aether volume list",
       );
     return reject(
@@ -149,7 +150,10 @@ function decideRestore(
     command.undo === true
       ? undoTaskOf(world, volume, command.backup)
       : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
-  return requestRestores(world, context, members, taskOf);
+  const [lapsed] = members.flatMap(
+    ({ volume }) => lapsedConsentRefusal(world, volume, taskOf(volume), command.lostVolumes) ?? [],
+  );
+  return lapsed ?? requestRestores(world, context, members, taskOf);
 }
 
 export function requestRestores(

@@ -9,12 +9,13 @@ import { isResponding } from "../../failover/volume-failover.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobRequested } from "../../job/events.ts";
+import { setVolumesMax } from "../../job/limits.ts";
 import type { JobTask } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob, replacesData } from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
-import { membersMax, scopeOfVolume, type Member } from "./scope.ts";
+import { scopeOfVolume, type Member } from "./scope.ts";
 import { absentField } from "../absent-node.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
@@ -50,7 +51,7 @@ export function requestJob(
 /** Why no set of these volumes can be backed up now, or null. */
 export function explainUnfit(world: World, members: readonly Member[]): string | null {
   if (!supports(world, "backupSets")) return `that needs feature level ${levelFor("backupSets")}`;
-  if (members.length > membersMax) return `a backup has at most ${membersMax} volumes`;
+  if (members.length > setVolumesMax) return `a backup has at most ${setVolumesMax} volumes`;
   for (const { volume } of members) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return `${volume} has no data yet`;

@@ -10,6 +10,7 @@ import type { Workload } from "../../../workloads/placement/instances.ts";
 import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";
+import { setVolumesMax } from "../../job/limits.ts";
 import type { Backup } from "../../job/shapes.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
@@ -56,9 +57,6 @@ export interface KnownSet<Part = Backup> {
   readonly resized: ReadonlyMap<string, number>;
 }
 
-/** One entry of the log requests the jobs of all. */
-export const membersMax = 200;
-
 export const servicesOf = (world: World, { application, service }: Scope): readonly Service[] =>
   world.by(services, "application", application).filter(({ id, row }) => !row.removing && id === (service ?? id));
 
@@ -76,7 +74,7 @@ export function listMembers(world: World, scope: Scope, takesPart = isCovered): 
   const isUnfilled = ({ volume, isOfJob }: Member): boolean => isOfJob === true && world.get(volumes, volume)?.row.used !== true;
   // Neither a node that is away nor a large pool may leave the other services without a set. Schedules back such volumes up alone.
   const canJoin = ({ volume, isOfNode }: Member): boolean =>
-    isOfNode !== true || (distinct.length <= membersMax && isOnWorkingNode(world, volume));
+    isOfNode !== true || (distinct.length <= setVolumesMax && isOnWorkingNode(world, volume));
   const { covered = [], others = [] } = Object.groupBy(distinct, (member) =>
     takesPart(world, member.volume) && canJoin(member) ? "covered" : "others",
   );
