@@ -135,6 +135,6 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   return events;
 }
 
-function labelOfSet({ id, instances, inStep, application }: SetLabel): SetLabel {
-  return { id, instances, inStep, ...(application !== undefined && { application }) };
+function labelOfSet({ id, instances, inStep, application, nodeVolumes }: SetLabel): SetLabel {
+  return { id, instances, inStep, ...(application !== undefined && { application }), ...(nodeVolumes && { nodeVolumes }) };
 }

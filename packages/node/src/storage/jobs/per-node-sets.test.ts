@@ -1,11 +1,12 @@
 /** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { formatSetRestorePlan } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import type { VolumeJob } from "@aether/core/internal/storage/job/state";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { blueprint, Shop } from "./testing/shop.ts";
 import { listKeptSets } from "@aether/core/internal/storage/backup/sets/retention";
-import { report } from "./testing/job-market.ts";
+import { refusal, report } from "./testing/job-market.ts";
 
 const logs = `[[services]]\nname = "logs"\ncommand = ["run"]\ncpu = 0.1\nper_node = true
 constraints.nodes = ["a1", "a3"]\nvolumes = [{ name = "spool", path = "spool", size = "1GiB" }]\n`;
@@ -63,14 +64,41 @@ it("a node that has joined since a backup keeps its data through the restore and
   expect(listSpools(site.open("rollback"))).toEqual(["logs.a1.spool"]);
 });
 
-it("a backup is not whole if a node's upload fails", async () => {
+async function withFailedUpload() {
   const site = await deployed();
+  await site.backUp();
+  await site.pass(1_000);
   await site.order("BackUpApplication", "shop");
   await site.prepare();
   await site.reportAll(site.open("backup"), { reached: "captured" });
   await site.upload(site.open("backup").filter(({ row }) => row.volume !== "logs.a1.spool"));
   await report(site, site.open("backup")[0]!.id, { outcome: { fault: "no route" } });
-  expect(site.sets().backups).toMatchObject([{ missing: ["logs.a1.spool"] }]);
+  await site.finishUpkeep();
+  return { site, backup: site.sets().backups.at(-1)!.id };
+}
+
+describe("a backup whose upload from one node has failed", () => {
+  function expectIncomplete(site: Shop, backup: string): void {
+    expect(site.sets().backups.map(({ missing }) => missing)).toEqual([[], ["logs.a1.spool"]]);
+    expect(refusal(site, "RestoreApplication", "shop", { backup })).toBe(`conflict: backup ${backup} lacks logs.a1.spool`);
+  }
+
+  it("is neither listed nor restored as whole", async () => {
+    const { site, backup } = await withFailedUpload();
+    expectIncomplete(site, backup);
+  });
+
+  it("stays incomplete when its job is forgotten", async () => {
+    const { site, backup } = await withFailedUpload();
+    site.apply([VolumeJobForgotten.of(`logs.a1.spool.${backup}`, {})]);
+    expectIncomplete(site, backup);
+  });
+
+  it("stays incomplete while that node is away", async () => {
+    const { site, backup } = await withFailedUpload();
+    await site.contact("a1", "lost");
+    expectIncomplete(site, backup);
+  });
 });
 
 it("the last backup with all nodes is kept beside newer ones without one", async () => {

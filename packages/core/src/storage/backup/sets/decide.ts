@@ -122,10 +122,13 @@ function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
   return reject("conflict", `${name} is being ${work} already`, hint);
 }
 
+const findSet = (world: World, command: typeof RestoreApplication.Type): KnownSet | undefined =>
+  listKnownSets(world, listMembers(world, scopeOf(command))).find(({ id }) => id === command.backup);
+
 function listRestored(world: World, command: typeof RestoreApplication.Type): readonly Member[] {
   if (command.undo === true) return listUndoMembers(world, listSnapshotMembers(world, scopeOf(command)).members, command.backup);
   const { members, unfilled } = listMembers(world, scopeOf(command));
-  const known = listKnownSets(world, members, unfilled).find(({ id }) => id === command.backup);
+  const known = findSet(world, command);
   return [...listReplacedBy(known, members), ...unfilled.filter(({ volume }) => known?.backups.has(volume) === true)];
 }
 
@@ -141,7 +144,7 @@ function decideRestore(
   members: readonly Member[],
 ): Decision {
   const scope = scopeOf(command);
-  const known = listKnownSets(world, members).find(({ id }) => id === command.backup);
+  const known = findSet(world, command);
   const obstacle =
     (command.undo === true ? null : backupRefusal(world, scope, known, command.backup)) ?? restoreRefusal(world, scope, members);
   if (obstacle !== null) return obstacle;

@@ -10,12 +10,12 @@ import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobRequested } from "../../job/events.ts";
 import { setVolumesMax } from "../../job/limits.ts";
-import type { JobTask } from "../../job/shapes.ts";
+import type { JobTask, SetLabel } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob, replacesData } from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
-import { scopeOfVolume, type Member } from "./scope.ts";
+import { nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
 import { absentField } from "../absent-node.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
@@ -28,24 +28,25 @@ export function requestBackups(
   dueAt: number | null,
 ): readonly DomainEvent[] {
   const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
+  const nodeVolumes = nodeVolumesField(members);
   return members.map((member) => {
     const inStep = paused.length > 1 && paused.includes(member);
-    return requestJob(world, member, { id, inStep }, { kind: "backup" }, dueAt);
+    return requestJob(world, member, { id, inStep, ...nodeVolumes }, { kind: "backup" }, dueAt);
   });
 }
 
 export function requestJob(
   world: World,
   { volume, owner }: Member,
-  { id, inStep }: { readonly id: string; readonly inStep: boolean },
+  label: Pick<SetLabel, "id" | "inStep" | "nodeVolumes">,
   task: JobTask,
   dueAt: number | null,
 ): DomainEvent {
   const workload = isApplicationVolume(world, volume) ? {} : { workload: workloadOfVolume(world, volume) };
   const application = scopeOfVolume(world, volume)?.application;
-  const set = { id, instances: owner?.instances ?? 0, inStep, ...workload, ...(application !== undefined && { application }) };
+  const set = { ...label, instances: owner?.instances ?? 0, ...workload, ...(application !== undefined && { application }) };
   const tenant = specOfVolume(world, volume)?.tenant ?? null;
-  return VolumeJobRequested.of(`${volume}.${id}`, { task, tenant, dueAt, set, ...absentField(world, volume, task) });
+  return VolumeJobRequested.of(`${volume}.${label.id}`, { task, tenant, dueAt, set, ...absentField(world, volume, task) });
 }
 
 /** Why no set of these volumes can be backed up now, or null. */

@@ -27,8 +27,10 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
   const scope = scopeOfVolume(world, volume);
   if (scope === undefined || Object.keys(rules).length === 0) return [];
   const kept = [scope, { application: scope.application }].flatMap((each) => {
-    const { members, absent } = listMembers(world, each);
-    const whole = listKnownSets(world, members, absent).filter(({ missing }) => missing.length === 0);
+    const membership = listMembers(world, each);
+    const { members, absent } = membership;
+    // The parts on absent nodes are retained too.
+    const whole = listKnownSets(world, { ...membership, unfilled: absent }).filter(({ missing }) => missing.length === 0);
     const own = whole.filter(({ backups }) => backups.get(volume)?.madeFor === undefined);
     return [...applyRules(own, rules), ...listLastWithNodes(own, members, absent)].filter(({ backups }) => backups.has(volume));
   });
@@ -36,7 +38,7 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
 }
 
 /**
- * Newer sets may lack the volume of a node: it is away, or its job has failed and is forgotten. So the last set with all volumes stays.
+ * Newer sets may lack the volume of a node that is away. So the last set with all volumes stays.
  * There may be none once another node has joined, so the last with all present volumes, and the last with each node's, stay too.
  */
 function listLastWithNodes(

@@ -115,14 +115,15 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
 });
 
 export function showSets(world: World, scope: Scope): SetsShown {
-  const { members, unfilled, leftOut } = listMembers(world, scope);
+  const membership = listMembers(world, scope);
+  const { members, unfilled, leftOut } = membership;
   const withData = listSnapshotMembers(world, scope).members;
   const hold = findHoldOn(world, [...withData, ...unfilled]);
   return {
     volumes: members.map((member) => showVolume(world, member)),
     ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
-    backups: listKnownSets(world, members, unfilled).map((known) => showSet(world, scope, known)),
+    backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known)),
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
@@ -157,7 +158,7 @@ function showVolume(world: World, { volume }: Member): SetsShown["volumes"][numb
 
 export function showSnapshots(world: World, scope: Scope): SnapshotsShown {
   const { members, leftOut } = listSnapshotMembers(world, scope);
-  const snapshots = listKnownSnapshots(world, members).map((known) => ({
+  const snapshots = listKnownSnapshots(world, scope).map((known) => ({
     name: known.name,
     at: known.at,
     volumes: [...known.backups.keys()],

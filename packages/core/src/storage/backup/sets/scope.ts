@@ -2,6 +2,7 @@
  * The volumes that a set of an application, or of one of its services, consists of, and the sets that their catalogs know
  * (docs/internals/storage/volume-backups.md#sets). A set is no row: it is the backups that carry its id.
  */
+import { hash } from "node:crypto";
 import { agentLifecycle, agents } from "../../../cluster/agent/state.ts";
 import { services, type Service } from "../../../delivery/application/state.ts";
 import type { World } from "../../../kernel/world.ts";
@@ -11,14 +12,13 @@ import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts
 import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";
 import { setVolumesMax } from "../../job/limits.ts";
-import type { Backup } from "../../job/shapes.ts";
+import type { Backup, SetLabel } from "../../job/shapes.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf, resolveBackupPolicy } from "../target.ts";
 import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
-import { volumeJobs } from "../../job/state.ts";
 
 export interface Scope {
   readonly application: string;
@@ -36,7 +36,7 @@ export interface Member {
   readonly isOfNode?: true;
 }
 
-interface Membership {
+export interface Membership {
   readonly members: readonly Member[];
   /** The volumes of jobs that have not run in this cluster. No backup takes them, and a restore fills those that its set has. */
   readonly unfilled: readonly Member[];
@@ -136,12 +136,23 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
   return application === undefined ? undefined : { application, service: spec?.service };
 }
 
+/** Every part of a set carries this, so the others tell of a part that was never made. Digests keep 200 labels within one entry. */
+export function nodeVolumesField(members: readonly Member[]): Pick<SetLabel, "nodeVolumes"> {
+  const nodeVolumes = members.flatMap(({ volume, isOfNode }) => (isOfNode === true ? digestOfVolume(volume) : []));
+  return nodeVolumes.length === 0 ? {} : { nodeVolumes };
+}
+
+const digestOfVolume = (volume: string): string => hash("sha256", volume).slice(0, 8);
+
 /** Oldest first. A set is whole also without the `unfilled` volumes. */
-export function listKnownSets(world: World, members: readonly Member[], unfilled: readonly Member[] = []): readonly KnownSet[] {
-  return assembleSets(world, members, unfilled, (volume) => {
-    const { location, backups, foreign = [] } = catalogOf(world, volume);
-    const isPresentRepository = location === resolveBackupPolicy(world, volume).repository?.location;
-    return isPresentRepository ? [...foreign, ...backups] : [];
+export function listKnownSets(world: World, membership: Membership): readonly KnownSet[] {
+  const isRead = (volume: string): boolean =>
+    catalogOf(world, volume).location === resolveBackupPolicy(world, volume).repository?.location;
+  // A new cluster cannot read the backups of a node that is away. That must not make all sets look incomplete.
+  const absent = membership.absent.filter(({ volume }) => isRead(volume));
+  return assembleSets({ ...membership, absent }, (volume) => {
+    const { backups, foreign = [] } = catalogOf(world, volume);
+    return isRead(volume) ? [...foreign, ...backups] : [];
   });
 }
 
@@ -151,14 +162,13 @@ export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: re
 
 /** `listParts` gives a volume's backups, or its snapshots. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
-  world: World,
-  members: readonly Member[],
-  unfilled: readonly Member[],
+  { members, unfilled, absent }: Membership,
   listParts: (volume: string) => readonly Part[],
 ): readonly KnownSet<Part>[] {
   const labelled = [...members, ...unfilled].flatMap((member) =>
     listParts(member.volume).flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set })),
   );
+  const setsOfAbsent = new Map(absent.map(({ volume }) => [volume, new Set(listParts(volume).map(({ set }) => set?.id))]));
   const sets = Array.from(
     Map.groupBy(labelled, ({ id }) => id),
     ([id, parts]): KnownSet<Part> => {
@@ -170,10 +180,13 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
       );
       const isAddedSince = ({ volume, owner }: Member): boolean =>
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
+      // An agent of 0.7.0 does not write this part of the label into the repository.
+      const asked = parts.find(({ nodeVolumes }) => nodeVolumes !== undefined)?.nodeVolumes;
       const wasAsked = ({ volume, isOfNode }: Member): boolean =>
-        isOfNode !== true || world.get(volumeJobs, `${volume}.${id}`) !== undefined;
-      const missing = members
-        .filter((member) => !backups.has(member.volume) && wasAsked(member) && !isAddedSince(member))
+        isOfNode !== true || asked?.includes(digestOfVolume(volume)) === true;
+      const hasPart = ({ volume }: Member): boolean => backups.has(volume) || setsOfAbsent.get(volume)?.has(id) === true;
+      const missing = [...members, ...absent]
+        .filter((member) => !hasPart(member) && wasAsked(member) && !isAddedSince(member))
         .map(({ volume }) => volume);
       return { id, at: Math.min(...parts.map(({ backup }) => backup.at)), backups, missing, resized };
     },

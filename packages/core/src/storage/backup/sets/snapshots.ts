@@ -11,7 +11,15 @@ import { listSnapshots } from "../target.ts";
 import { RevertApplication, SnapshotApplication } from "./commands.ts";
 import { captureRefusal, nameOf, requestRestores, resizedRefusal, restoreRefusal, scopeOf, withMembers } from "./decide.ts";
 import { explainUnfit, requestJob, setIdOf } from "./jobs.ts";
-import { assembleSets, listReplacedBy, listSnapshotMembers, type KnownSet, type Member, type Scope } from "./scope.ts";
+import {
+  assembleSets,
+  listReplacedBy,
+  listSnapshotMembers,
+  nodeVolumesField,
+  type KnownSet,
+  type Member,
+  type Scope,
+} from "./scope.ts";
 
 type SnapshotCommand = Omit<typeof SnapshotApplication.Type, "type">;
 type KnownSnapshot = KnownSet<Snapshot> & { readonly name: string };
@@ -24,8 +32,8 @@ export const snapshotSetRules = [
 ];
 
 /** Oldest first. */
-export function listKnownSnapshots(world: World, members: readonly Member[]): readonly KnownSnapshot[] {
-  const sets = assembleSets(world, members, [], (volume) => listSnapshots(world, volume));
+export function listKnownSnapshots(world: World, scope: Scope): readonly KnownSnapshot[] {
+  const sets = assembleSets({ ...listSnapshotMembers(world, scope), unfilled: [] }, (volume) => listSnapshots(world, volume));
   return sets.map((set) => ({ ...set, name: [...set.backups.values()][0]?.name ?? "" }));
 }
 
@@ -41,14 +49,15 @@ function decideSnapshot(world: World, command: SnapshotCommand, context: DecideC
       "for one volume: aether volume snapshot create ID",
     );
   // Two snapshots of different services could not be told apart in the application's list.
-  const known = listKnownSnapshots(world, listSnapshotMembers(world, { application: command.id }).members);
+  const known = listKnownSnapshots(world, { application: command.id });
   if (known.some((each) => each.name === command.snapshot))
     return reject("conflict", `${command.id} has a snapshot ${command.snapshot} already`, "choose another name");
   const task = { kind: "snapshot", name: command.snapshot } as const;
   const refusal = captureRefusal(world, context, name, members, task);
   if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
-  const events = members.map((member) => requestJob(world, member, { id, inStep: true }, task, null));
+  const label = { id, inStep: true, ...nodeVolumesField(members) };
+  const events = members.map((member) => requestJob(world, member, label, task, null));
   return { events, answer: { id, jobs: events.map((event) => event.id) } };
 }
 
@@ -61,7 +70,7 @@ function explainOldAgent(world: World, ids: readonly string[]): string | null {
 function decideRevert(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
   const scope = scopeOf(command);
   const name = nameOf(world, scope);
-  const known = listKnownSnapshots(world, members).find((each) => each.name === command.snapshot);
+  const known = listKnownSnapshots(world, scope).find((each) => each.name === command.snapshot);
   if (known === undefined)
     return reject("not_found", `${name} has no snapshot ${command.snapshot}`, `see: aether app snapshot list ${name}`);
   // The restore would wait for a silent node, and no instance could start meanwhile.

@@ -2,9 +2,15 @@ import { Backup } from "@aether/core/internal/storage/job/shapes";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { consistencyOf, faultIn, isMissing, storedIn } from "./restic-output.ts";
+import { consistencyOf, faultIn, isMissing, setLabelOf, setTags, storedIn } from "./restic-output.ts";
 
 const id = "b359aec7".repeat(8);
+
+it("a set's label comes back from the repository with the volumes of nodes that it should have", () => {
+  const set = { id: "0000000c", instances: 0, inStep: true, application: "shop", nodeVolumes: ["0123abcd", "4567cdef"] };
+  const stored = storedIn(JSON.stringify([{ id, time: "2026-12-25T10:00:00Z", hostname: "db.0.data", tags: setTags(set) }]));
+  expect(stored.map(setLabelOf)).toEqual([{ set }]);
+});
 
 it("orders backups by their moments, whatever zones their nodes had", () => {
   const times = ["2026-12-25T10:00:00.193415883Z", "2026-12-25T10:30:00+01:00"];

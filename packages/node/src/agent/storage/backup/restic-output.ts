@@ -1,6 +1,7 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
+import { setVolumesMax } from "@aether/core/internal/storage/job/limits";
 import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { hideSecrets } from "@aether/core/internal/kernel/text/hide-secrets";
@@ -53,13 +54,31 @@ export function setTags(set: SetLabel | undefined, fullName?: string): readonly 
   if (set === undefined) return [];
   const application = set.application === undefined ? [] : [`set-application=${set.application}`];
   const volume = fullName === undefined ? [] : [`set-volume=${fullName}`];
-  return [`set=${set.id}`, `set-instances=${set.instances}`, `set-in-step=${set.inStep}`, ...application, ...volume];
+  // restic splits tags at commas.
+  const nodeVolumes = set.nodeVolumes === undefined ? [] : [`set-node-volumes=${set.nodeVolumes.join(".")}`];
+  return [
+    `set=${set.id}`,
+    `set-instances=${set.instances}`,
+    `set-in-step=${set.inStep}`,
+    ...application,
+    ...volume,
+    ...nodeVolumes,
+  ];
 }
 
 export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {
   const id = tags.get("set") ?? "";
   if (!/^[0-9a-f]{8}$/.test(id)) return {};
-  const set = { id, instances: asCount(Number(tags.get("set-instances"))), inStep: tags.get("set-in-step") === "true" };
+  const nodeVolumes = tags
+    .get("set-node-volumes")
+    ?.match(/[0-9a-f]{8}/g)
+    ?.slice(0, setVolumesMax);
+  const set = {
+    id,
+    instances: asCount(Number(tags.get("set-instances"))),
+    inStep: tags.get("set-in-step") === "true",
+    ...(nodeVolumes && { nodeVolumes }),
+  };
   const application = tags.get("set-application") ?? "";
   return { set: /^[a-z0-9-]{1,64}$/.test(application) ? { ...set, application } : set };
 }
