@@ -18,6 +18,8 @@ interface Cluster {
   readonly copies?: readonly string[];
   readonly volumes?: Readonly<Record<string, number>>;
   readonly hostname?: string;
+  /** A node's name, if `web` is a global service. */
+  readonly slot?: string;
   readonly state?: "running" | "removed" | "purged";
 }
 
@@ -30,6 +32,7 @@ function playCluster({
   labels = {},
   memoryLimitBytes,
   hostname,
+  slot = "0",
   state = "running",
 }: Cluster): Api {
   const template = {
@@ -46,8 +49,8 @@ function playCluster({
         ? [{ name: "web", application: "shop", fullName: "shop/web", routes, sides: [{ workload: "web" }] }]
         : [],
     volumes: Object.entries(volumes).map(([name, usedBytes]) => ({
-      id: `web.0.${name}`,
-      fullName: `shop/web.0.${name}`,
+      id: `web.${slot}.${name}`,
+      fullName: `shop/web.${slot}.${name}`,
       usedBytes,
       lastHostName: state === "removed" ? (hostname ?? null) : undefined,
     })),
@@ -259,9 +262,12 @@ it("ulimits restart no service that runs without them, and are left out for a te
     expect((await deployWeb(keys, cluster)).told).toContain("ulimits is left out");
 });
 
-describe("hostname, over the volume of a removed service,", () => {
-  const keys = "hostname: rabbit, volumes: [conf:/conf]";
-  const removed = { featureLevel: 8, volumes: { conf: 100 }, state: "removed" } as const;
+describe.each([
+  ["replicated", "0"],
+  ["global", "a1"],
+])("hostname, over the volume of a removed %s service,", (mode, slot) => {
+  const keys = `hostname: rabbit, volumes: [conf:/conf], deploy: { mode: ${mode} }`;
+  const removed = { featureLevel: 8, volumes: { conf: 100 }, slot, state: "removed" } as const;
 
   it("is taken only if that service had one", async () => {
     const { web, told } = await deployWeb(keys, removed);

@@ -36,7 +36,9 @@ export function mountBoundVolume(conversion: Conversion, destination: Destinatio
 function isInCluster({ project }: Conversion, { volumes }: Destination, { name, binds }: BoundVolume): boolean {
   const services = [...project.services.keys()].map((key) => serviceName(project, key));
   const strangers = services.filter((service) => binds.every((bind) => bind.service !== service));
-  return volumes.some((stored) => stored.name === name && !strangers.includes(stored.own?.service ?? ""));
+  // The volume of one node, or of a later instance, is never taken over.
+  const usable = volumes.filter(({ own }) => own === undefined || (own.from !== undefined && !strangers.includes(own.service)));
+  return usable.some((stored) => stored.name === name);
 }
 
 /** What has come from this computer is small, and a project may have dozens of such binds. A volume cannot shrink. */

@@ -28,8 +28,8 @@ export interface StoredVolume {
   readonly writerNames?: readonly string[];
   /** Of that service, once it is removed. Null if it had none, and undefined if the cluster does not know. */
   readonly lastHostName?: string | null | undefined;
-  /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
-  readonly own?: { readonly service: string; readonly from: string };
+  /** Of a service's own volume: that service's name. Only that of instance 0 can be taken over, by `from`, the beginning of its id. */
+  readonly own?: { readonly service: string; readonly from?: string };
 }
 
 /** The volume is to be the application's. With `from` it takes a service's volume over, and without it is the application's already. */
@@ -39,7 +39,7 @@ export interface Origin {
 
 /**
  * The application's volumes among all that the caller sees, as they are called once the file's `renames` have happened. A full name is
- * `shop/uploads`, or `shop/db.0.data`.
+ * `shop/uploads`, `shop/db.0.data`, or `shop/logs.NODE.data` for a global service.
  */
 export function listStoredVolumes(
   application: string,
@@ -63,9 +63,8 @@ export function listStoredVolumes(
     // A shared volume keeps only its writer's id, which is the service's name, or the application's name and that.
     if (name === undefined) return [{ name: first, ...facts, writerNames: [workload, workload.replace(`${application}-`, "")] }];
     const service = parts.find(({ from }) => from === first)?.to ?? first;
-    return slot === "0"
-      ? [{ name, ...facts, writerNames: [service], own: { service, from: id.slice(0, id.lastIndexOf(".")) } }]
-      : [];
+    const own = { service, ...(slot === "0" && { from: id.slice(0, id.lastIndexOf(".")) }) };
+    return [{ name, ...facts, writerNames: [service], own }];
   });
 }
 
@@ -79,7 +78,9 @@ export function findOrigin(
   const sameName = stored.filter((volume) => volume.name === name);
   if (sameName.some(({ own }) => own === undefined)) return {};
   if (sameName.some(({ own }) => own?.service === writer)) return undefined;
-  const [only, second] = sameName.flatMap(({ own }) => (own === undefined || namesakes.includes(own.service) ? [] : own));
+  const [only, second] = sameName.flatMap(({ own }) =>
+    own?.from === undefined || namesakes.includes(own.service) ? [] : own.from,
+  );
   // Among several nothing can choose. The plan then says that the volume starts empty.
-  return only === undefined || second !== undefined ? undefined : { from: only.from };
+  return only === undefined || second !== undefined ? undefined : { from: only };
 }

@@ -9,6 +9,10 @@ const queue = `[[services]]\nname = "queue"\nimage = "registry.test/a@sha256:${"
 
 it.each([
   ["its own", `${queue}volumes = [{ name = "data", path = "/data", size = "1GiB" }]`],
+  [
+    "its node's",
+    `${queue}per_node = true\nconstraints.nodes = ["a1"]\nvolumes = [{ name = "data", path = "/data", size = "1GiB" }]`,
+  ],
   ["a shared", `${queue}volumes = [{ name = "data", path = "/data" }]\n[[volumes]]\nname = "data"\nsize = "1GiB"`],
 ])("the host name of a removed service is known while %s volume is kept", async (_whose, text) => {
   const site = siteAtLevel(8);
