@@ -1,6 +1,6 @@
 /** Guesses whether a unit sets up the network with a program of the role that is no shell script. */
 import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
+import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 const afterNetwork = /^\s*After\s*=.*(?<![\w-])network(?:-online)?\.target/m;
@@ -15,14 +15,48 @@ const networkCalls = [
 /** Longer than any of those names, which may lie across two chunks. */
 const overlapChars = 64;
 
-/** `unit` is the text of a unit file, and `paths` are the role's files. */
-export async function runsNetworkProgram(root: string, unit: string, paths: ReadonlySet<string>): Promise<boolean> {
+const routingProtocol = "0";
+
+/** `unit` is the text of a unit file, and `paths` are the role's files. `pids` are the unit's running processes. */
+export async function runsNetworkProgram(
+  root: string,
+  unit: string,
+  paths: ReadonlySet<string>,
+  pids: readonly string[],
+): Promise<boolean> {
   if (afterNetwork.test(unit)) return false;
+  if (await hasRoutingSocket(root, pids)) return true;
   // Such a unit has done its work, so its stop shows nothing. The host would miss it only at the next boot.
   const runsOnceAtBoot = /^\s*Type\s*=\s*oneshot/m.test(unit) && /^\s*(?:WantedBy|RequiredBy)\s*=/m.test(unit);
   const named = (unit.match(startLines) ?? []).flatMap((line) => line.match(/\/[^\s"';]+/g) ?? []);
   for (const path of named.filter((each) => paths.has(each)))
     if (await maySetUpNetwork(join(root, path), runsOnceAtBoot)) return true;
+  return false;
+}
+
+/** A process may end at any moment, and then belongs to no unit. */
+export async function listUnitProcesses(root: string): Promise<readonly { readonly pid: string; readonly unit: string }[]> {
+  const processes = [];
+  for (const pid of await readdir(join(root, "proc")).catch(() => [])) {
+    if (!/^\d+$/.test(pid)) continue;
+    const cgroup = await readFile(join(root, "proc", pid, "cgroup"), "utf8").catch(() => "");
+    const unit = /[^/\n]+\.service/.exec(cgroup)?.[0];
+    if (unit !== undefined) processes.push({ pid, unit });
+  }
+  return processes;
+}
+
+/** A daemon that speaks netlink without a library names no call in its file. The table lists only the sockets of the host's own network. */
+async function hasRoutingSocket(root: string, pids: readonly string[]): Promise<boolean> {
+  const table = await readFile(join(root, "proc/net/netlink"), "utf8").catch(() => "");
+  // The second column is the protocol, and the last is the inode.
+  const rows = table.split("\n").map((line) => line.trim().split(/\s+/));
+  const sockets = new Set(rows.flatMap((row) => (row[1] === routingProtocol ? `socket:[${row.at(-1)}]` : [])));
+  for (const pid of pids) {
+    const folder = join(root, "proc", pid, "fd");
+    for (const descriptor of await readdir(folder).catch(() => []))
+      if (sockets.has(await readlink(join(folder, descriptor)).catch(() => ""))) return true;
+  }
   return false;
 }
 

@@ -10,7 +10,7 @@ import { readFile, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { LauncherHost } from "../launcher/component.ts";
 import { isNetworkFile, namesInterface } from "./host-network.ts";
-import { runsNetworkProgram } from "./network-programs.ts";
+import { listUnitProcesses, runsNetworkProgram } from "./network-programs.ts";
 
 const commands = [
   String.raw`ip(?: +-\S+)* +(?:a|addr|address|r|ro|route|rule) +(?:a|add|append|replace|change)`,
@@ -42,10 +42,13 @@ interface ReadFile {
 export async function listNetworkFiles(host: LauncherHost, paths: Iterable<string>): Promise<readonly string[]> {
   const files: ReadFile[] = [];
   const rolePaths = new Set(paths);
+  const processes = await listUnitProcesses(host.root);
   for (const path of rolePaths) {
     const text = await readSmallFile(join(host.root, path));
     const file = parseFile(path, text);
-    const hasProgram = isUnitFile(path) && (await runsNetworkProgram(host.root, text, rolePaths));
+    // The processes count only for a service's own file or template, because a drop-in or a timer does not show its order.
+    const pids = processes.flatMap(({ pid, unit }) => (unitOf(unit) === basename(path) || unit === basename(path) ? pid : []));
+    const hasProgram = isUnitFile(path) && (await runsNetworkProgram(host.root, text, rolePaths, pids));
     files.push({ ...file, setsUpNetwork: file.setsUpNetwork || hasProgram });
   }
 

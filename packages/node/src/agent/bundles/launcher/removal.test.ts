@@ -1,5 +1,5 @@
 /** A role leaves its host: the host gets back what it had, and nobody's data goes. */
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { makeFakeRoot, signedBundle } from "../testing/fake-root.ts";
@@ -240,6 +240,36 @@ it("a script of the user's own that sets up the network stays, with the unit tha
   expect(Object.keys(files).filter((path) => existsSync(join(host.root, path)))).toEqual(Object.keys(network));
   expect([outcome, [...running]]).toEqual(["changed", ["uplink.service", "modem.service"]]);
   expect(kept).toEqual([expect.stringMatching(/could be cut off: uplink.service, modem.service, /)]);
+});
+
+it("a daemon without an order to the network stays if it has a routing socket open", async () => {
+  const host = makeFakeRoot();
+  const { running } = addSystemd(host);
+  const daemons = [
+    { name: "linkd", order: "", protocol: 0 },
+    { name: "auditor", order: "", protocol: 9 },
+    { name: "watcher", order: "After=network.target", protocol: 0 },
+  ];
+  const files: Record<string, string> = {};
+  let sockets = "sk Eth Pid Groups Rmem Wmem Dump Locks Drops Inode\n";
+  for (const [at, { name, order, protocol }] of daemons.entries()) {
+    const pid = 100 + at;
+    files[`etc/systemd/system/${name}.service`] = `[Unit]\n${order}\n[Service]\nExecStart=/opt/${name}`;
+    files[`opt/${name}`] = "\u007fELF";
+    host.write(`/proc/${pid}/cgroup`, `0::/system.slice/${name}.service\n`);
+    mkdirSync(join(host.root, `proc/${pid}/fd`));
+    symlinkSync(`socket:[7${pid}]`, join(host.root, `proc/${pid}/fd/3`));
+    sockets += `00000000914158a0 ${protocol}   ${pid}        00000000 0        0        0     2        0        7${pid}    \n`;
+  }
+  host.write("/proc/net/netlink", sockets);
+  const units = daemons.map(({ name }) => `${name}.service`);
+  await host.launch("install", signedBundle({ components: [filesComponent(files, units)] }));
+  await host.launch("remove");
+  expect([...running]).toEqual(["linkd.service"]);
+  expect(Object.keys(files).filter((path) => existsSync(join(host.root, path)))).toEqual([
+    "etc/systemd/system/linkd.service",
+    "opt/linkd",
+  ]);
 });
 
 it("a removal that takes the host's default route is undone", async () => {
