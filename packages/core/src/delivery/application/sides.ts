@@ -195,11 +195,15 @@ function computeSideOfSize(
   };
 }
 
-/** Whether the exit code 0 means that an instance has done its work. A route or a check says that it was meant to keep running. */
+/**
+ * Whether the exit code 0 means that an instance has done its work. A route or a check says that it was meant to keep running.
+ * A readiness check that only connects does not, because every Compose service with a TCP port gets one.
+ */
 const mayComplete = (world: World, { routes, spec: { template } }: ServiceRelease): boolean =>
   template.restart.when !== "always" &&
   routes.length === 0 &&
-  (template.health ?? template.readiness) === undefined &&
+  template.health === undefined &&
+  (template.readiness === undefined || template.readiness.type === "tcp") &&
   supports(world, "completedServices");
 
 /** A release that exits in place of one that kept running has more likely a wrong command than finished work. */

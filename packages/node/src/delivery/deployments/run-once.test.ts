@@ -31,22 +31,30 @@ async function deployEnding(code: number, keys: string, hasRun = false): Promise
   return site;
 }
 
-it.each(["", volume])("a service may run once, and again with its next release: %s", async (keys) => {
-  const site = await deployEnding(0, `${once}\n${keys}`);
-  expect(["web.1", "init.1"].map((id) => site.deployment(id).state)).toEqual(["completed", "completed"]);
-  const stateOf = (id: string) => shownServiceState(showService(site.world, site.world.get(services, id)!, site.clock.now()));
-  expect(["web", "init"].map(stateOf)).toEqual(["running", "completed"]);
-  expect(findOutage(site.world, "init", site.clock.now())).toBeUndefined();
-  expect(wantedAddress(site.world, "init")?.hasCompleted).toBe(true);
-  await site.deploy(blueprint(`${once}\n${keys}`, 2));
-  await site.pass(300_000);
-  expect(site.deployment("init.2").state).toBe("completed");
-});
+/** Compose's converter gives this check to a service with a TCP port. */
+const withPortCheck = once.replace("health = false", 'readiness.interval = "2s"');
+
+it.each([once, `${once}\n${volume}`, withPortCheck])(
+  "a service may run once, and again with its next release: %j",
+  async (keys) => {
+    const site = await deployEnding(0, keys);
+    expect(["web.1", "init.1"].map((id) => site.deployment(id).state)).toEqual(["completed", "completed"]);
+    const stateOf = (id: string) => shownServiceState(showService(site.world, site.world.get(services, id)!, site.clock.now()));
+    expect(["web", "init"].map(stateOf)).toEqual(["running", "completed"]);
+    expect(findOutage(site.world, "init", site.clock.now())).toBeUndefined();
+    expect(wantedAddress(site.world, "init")?.hasCompleted).toBe(true);
+    await site.deploy(blueprint(keys, 2));
+    await site.pass(300_000);
+    expect(site.deployment("init.2").state).toBe("completed");
+  },
+);
 
 it.each([
   [1, once],
   [0, `${once}\nroutes = [{ host = "init.example.com" }]`],
   [0, once.replace("health = false", "")],
+  [0, `${withPortCheck}\nreadiness.command = "true"`],
+  [0, `${withPortCheck}\nreadiness.path = "/up"`],
 ])("the exit code %i rolls back a service with %j", async (code, keys) => {
   expect((await deployEnding(code, keys)).deployment("init.1").reason).toContain("has ended");
 });
