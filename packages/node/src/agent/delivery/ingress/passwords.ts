@@ -15,12 +15,8 @@ interface HashedUser {
 }
 
 const usersMax = 100;
-/** MD5 with a salt of one character. */
-const hashCharsMin = 27;
-/** What htpasswd writes. */
+/** What htpasswd writes. Release 0.7.0 took everything else for a password, so a longer list would close routes that work. */
 const passwordHash = /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/;
-/** What LDAP's tools write. These count only at the length of a hash, so that a short password with braces stays one. */
-const directoryHash = /^\{(?:S?SHA\d*|S?MD5|CRYPT|ARGON2|PBKDF2[\w-]*)\}/;
 /** Caddy's bcrypt has the cost 14, and takes over a second. Each further step doubles that. */
 const supportedHashes = [
   /^\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}$/,
@@ -40,12 +36,16 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
   for (const [at, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === "" || line.startsWith("#")) continue;
     const hashed = parseHashedUser(line);
-    if (hashed === undefined) {
-      if (!/^[^:]+:.+$/.test(line)) return { fault: `line ${at + 1} is not USER:PASSWORD` };
-      digests.push(digestOfToken(Buffer.from(line).toString("base64"), salt));
-    } else if (supportedHashes.some((pattern) => pattern.test(hashed.hash))) hashes.push(hashed);
+    if (hashed !== undefined) {
+      hashes.push(hashed);
+      continue;
+    }
+    const password = /^[^:]+:(.+)$/.exec(line)?.[1];
+    if (password === undefined) return { fault: `line ${at + 1} is not USER:PASSWORD, and has no hash that can be checked` };
     // Taken as it is, the hash would be the password.
-    else return { fault: `line ${at + 1} has a hash that is damaged, or is none of bcrypt (up to cost 14), MD5 and SHA-1` };
+    if (passwordHash.test(password))
+      return { fault: `line ${at + 1} has a hash that is damaged, or is none of bcrypt (up to cost 14), MD5 and SHA-1` };
+    digests.push(digestOfToken(Buffer.from(line).toString("base64"), salt));
   }
   const users = digests.length + hashes.length;
   if (users === 0) return { fault: "it has no line USER:PASSWORD" };
@@ -53,12 +53,10 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
   return { salt, digests, ...(hashes.length > 0 && { hashes }) };
 }
 
-/** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash. */
+/** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash that can be checked. */
 function parseHashedUser(line: string): HashedUser | undefined {
   const [, user = "", written = ""] = /^([^:]+):([^:]*)/.exec(line) ?? /^\s*(\S+)\s+(\S+)\s*$/.exec(line) ?? [];
-  // A short password such as $$1$$pass is no hash in another spelling.
-  if (written.length < hashCharsMin && !passwordHash.test(written)) return undefined;
   // Older Caddyfiles have bcrypt in Base64, and the labels of a Compose file have each $ twice.
   const plain = /^JDJ[A-Za-z0-9+/]{77}$/.test(written) ? atob(written) : written.trim().replaceAll("$$", "$");
-  return passwordHash.test(plain) || directoryHash.test(plain) ? { user: user.trim(), hash: plain } : undefined;
+  return supportedHashes.some((pattern) => pattern.test(plain)) ? { user: user.trim(), hash: plain } : undefined;
 }

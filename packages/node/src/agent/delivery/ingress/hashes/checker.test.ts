@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseCredentials, type Credentials } from "../passwords.ts";
+import { digestOfToken, parseCredentials, type Credentials } from "../passwords.ts";
 import { hashed } from "../testing/hashes.ts";
 import { HashChecker, waitingPerAddressMax } from "./checker.ts";
 
@@ -31,7 +31,6 @@ it.each<readonly [string, string]>([
 it.each([
   "$2y$05$short",
   "$6$salt$hash",
-  `{SSHA256}${"A".repeat(48)}`,
   "$argon2id$v=19$x",
   bcrypt.hash.replace("05", "15"),
   `${apache.hash},bob:${apache.hash}`,
@@ -51,7 +50,11 @@ it("a flood of guesses holds up neither known visitors nor another site", async 
   expect(await fromElsewhere).toBe("wrong");
 });
 
-it("a plain password that begins like a hash with doubled $ stays a password", () => {
-  expect(read("ann:$$1$$pass").digests).toHaveLength(1);
-  expect(read(`ann:$$6$$salt$$${"a".repeat(86)}`)).toHaveProperty("fault");
-});
+it.each(["$$1$$pass", `$$6$$salt$$${"a".repeat(86)}`, `{MD5}${"A".repeat(22)}==`, `{SSHA256}${"A".repeat(48)}`])(
+  "%s stays the plain password that 0.7.0 took it for, and locks no other user out",
+  (password) => {
+    const lines = [`ann:${password}`, "bob:secret"];
+    const credentials = read(lines.join("\n"));
+    expect(credentials.digests).toEqual(lines.map((line) => digestOfToken(btoa(line), credentials.salt)));
+  },
+);
