@@ -27,6 +27,13 @@ describe("a file that declares nothing", () => {
       );
   });
 
+  it("makes `apply` ask on a terminal, and not in a script", async () => {
+    const apply = (inIsTerminal: boolean) =>
+      aether("apply DIR", { ...web, "db.toml": "# later\n" }, { inIsTerminal, ask: async () => "n" });
+    await expect(apply(true)).rejects.toThrow("not confirmed");
+    await expect(apply(false)).rejects.toThrow(/no (?:cluster|context)/);
+  });
+
   it("on purpose has an empty table, as the export of a cluster without machines does", async () => {
     const files = { ...web, "fleet.toml": exportFleet({}, "toml"), "more.json": exportFleet({}, "json") };
     expect(await aether("validate DIR", files)).toBe("no faults in 3 files: 1 object\n");

@@ -289,3 +289,7 @@ describe("docs/reference/workload-toml.md", () => {
     }
   });
 });
+
+it("a workload file reads instances as replicas", () => {
+  expect(read(`${sleeper}instances = 3`)).toMatchObject({ replicas: 3 });
+});
