@@ -33,10 +33,25 @@ export class SortedSet<T> {
     this.size--;
   }
 
+  has(item: T): boolean {
+    const found = this.first((other) => this.#compare(other, item) >= 0);
+    return found !== undefined && this.#compare(found, item) === 0;
+  }
+
   /** The first item that has `reached` a bound; all later items must have reached it too. */
   first(reached: (item: T) => boolean): T | undefined {
     const [place, offset] = this.#seek(reached);
     return this.#chunks[place]?.[offset];
+  }
+
+  /** The lowest `count` items, ascending. */
+  head(count: number): T[] {
+    const items = new Array<T>();
+    for (const item of this) {
+      if (items.length >= count) break;
+      items.push(item);
+    }
+    return items;
   }
 
   /** Ascending. */

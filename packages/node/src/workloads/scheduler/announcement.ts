@@ -27,7 +27,7 @@ import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts"
 import type { Candidates } from "./candidates.ts";
 
 /** When one of these is reached, no further workload is added. */
-const limits = { lots: 500, vacancies: 1_000, requests: 64, selections: 16, needs: 64, nodes: 512 };
+export const limits = { lots: 500, vacancies: 1_000, requests: 64, selections: 16, needs: 64, nodes: 512 };
 /** A failure is recorded after so many auctions in which some node was not heard, besides those that it takes to ask all in turn. */
 const patience = 4;
 

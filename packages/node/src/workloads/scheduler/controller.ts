@@ -34,7 +34,7 @@ import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Clock } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
-import { BatchAnnouncement } from "./announcement.ts";
+import { BatchAnnouncement, limits } from "./announcement.ts";
 import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
@@ -238,7 +238,7 @@ class Scheduler implements Reconciler {
     let outcome: Outcome = { served: 0, undecided: [] };
     let restMs: number = refusedMs;
     try {
-      for (const entry of this.#queue.due(this.#ports.timers.now(), this.#holding())) {
+      for (const entry of this.#queue.due(this.#ports.timers.now(), this.#holding(), limits.lots)) {
         if (announcement.isFull) break;
         announcement.add(entry.workload, entry.vacancies, entry.tries, this.#queue.begin(entry, this.#ports.timers.now()));
         entries.push(entry);

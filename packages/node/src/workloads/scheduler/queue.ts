@@ -1,4 +1,5 @@
 /** The workloads that wait for an auction, and when each is next. Times are those of the leader's monotonic clock. */
+import { SortedSet } from "@aether/core/internal/kernel/sorted-set";
 import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
 import { retryMs } from "@aether/core/internal/scheduling/workload/show";
 import type { Workload } from "@aether/core/internal/workloads/placement/instances";
@@ -15,6 +16,8 @@ export interface Entry {
 }
 
 interface Queued extends Entry {
+  /** Orders the workloads that one log entry has declared. */
+  readonly arrival: number;
   urgentBatchesLeft: number;
 }
 
@@ -45,26 +48,47 @@ const isFailover = ({ row }: Workload, vacancies: readonly PendingInstance[]): b
 
 const priorityOf = ({ workload }: Entry): number => workload.row.spec.priority;
 
+const byPrecedence = (a: Queued, b: Queued): number =>
+  priorityOf(b) - priorityOf(a) || a.workload.index - b.workload.index || a.arrival - b.arrival;
+
+const byDueTime = (a: Queued, b: Queued): number => (a.dueAt === b.dueAt ? a.arrival - b.arrival : a.dueAt - b.dueAt);
+
+/** The entries are kept in order, so that a batch costs as much as it takes, however many workloads wait. */
 export class AuctionQueue {
   readonly #entries = new Map<string, Queued>();
+  readonly #schedule = new SortedSet(byDueTime);
   /**
    * The workloads that are left in this round. A round ends before the next begins, so that many hopeless workloads cannot starve those of
    * lower priority.
    */
-  #round = new Set<string>();
+  readonly #round = new SortedSet(byPrecedence);
+  /** The entries that have urgent batches left. */
+  readonly #failovers = new Set<Queued>();
+  #arrivals = 0;
 
   /** A workload is due at once unless it asks for the same as before. */
   put(workload: Workload, vacancies: readonly PendingInstance[]): void {
     const before = this.#entries.get(workload.id);
     if (vacancies.length === 0) return this.delete(workload.id);
     if (before?.workload.index === workload.index && samePendingInstances(before.vacancies, vacancies)) return;
+    const isInRound = before !== undefined && this.#round.has(before);
+    this.delete(workload.id);
+    const arrival = before?.arrival ?? this.#arrivals++;
     const urgentBatchesLeft = isFailover(workload, vacancies) ? urgentBatchesMax : 0;
-    this.#entries.set(workload.id, { workload, vacancies, dueAt: -Infinity, tries: 0, period: 0, urgentBatchesLeft });
+    const entry = { workload, vacancies, dueAt: -Infinity, tries: 0, period: 0, arrival, urgentBatchesLeft };
+    this.#entries.set(workload.id, entry);
+    this.#schedule.add(entry);
+    if (isInRound) this.#round.add(entry);
+    if (urgentBatchesLeft > 0) this.#failovers.add(entry);
   }
 
   delete(name: string): void {
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return;
     this.#entries.delete(name);
-    this.#round.delete(name);
+    this.#schedule.delete(entry);
+    this.#round.delete(entry);
+    this.#failovers.delete(entry);
   }
 
   names(): Iterable<string> {
@@ -73,47 +97,68 @@ export class AuctionQueue {
 
   /** Makes all due, also those whose auction is under way. */
   capacityChanged(): void {
-    for (const entry of this.#entries.values()) entry.dueAt = -Infinity;
+    const firstResting = () => this.#schedule.first(({ dueAt }) => dueAt > -Infinity);
+    for (let entry = firstResting(); entry !== undefined; entry = firstResting()) this.#reschedule(entry, -Infinity);
   }
 
   nextDue(): number {
-    let next = Infinity;
-    for (const { dueAt } of this.#entries.values()) next = Math.min(next, dueAt);
-    return next;
+    return this.#schedule.first(() => true)?.dueAt ?? Infinity;
   }
 
-  /** For one batch, in the order of service. `holding` keep room that they have preempted, so they take part whenever others do. */
-  due(now: number, holding: readonly string[]): readonly Entry[] {
-    if (this.#round.size === 0)
-      this.#round = new Set([...this.#entries].flatMap(([name, { dueAt }]) => (dueAt <= now ? name : [])));
+  /**
+   * For one batch of at most `max` workloads, in the order of service. `holding` keep room that they have preempted, so they take part
+   * whenever others do.
+   */
+  due(now: number, holding: readonly string[], max = Infinity): readonly Entry[] {
+    if (this.#round.size === 0) for (const entry of this.#allDue(now)) this.#round.add(entry);
     if (this.#round.size === 0) return [];
-    const due = [...this.#entries.values()].filter(({ dueAt }) => dueAt <= now);
-    const urgent = new Set(due.filter(({ urgentBatchesLeft }) => urgentBatchesLeft > 0));
-    for (const entry of urgent) entry.urgentBatchesLeft -= 1;
+    const urgent = new Set([...this.#failovers].filter(({ dueAt }) => dueAt <= now));
+    for (const entry of urgent) if (--entry.urgentBatchesLeft === 0) this.#failovers.delete(entry);
     // A failover does not wait for the end of the round. More important workloads come with it, so that it cannot take their room.
     const lowest = [...urgent].reduce((least, entry) => Math.min(least, priorityOf(entry)), Infinity);
-    const joining = due.filter((entry) => urgent.has(entry) || priorityOf(entry) > lowest).map(({ workload }) => workload.id);
+    const moreImportant = urgent.size === 0 ? [] : this.#allDue(now).filter((entry) => priorityOf(entry) > lowest);
+    const holders = holding.flatMap((name) => this.#entries.get(name) ?? []);
     const urgencyOf = (entry: Queued): number => Number(urgent.has(entry));
-    return [...new Set([...holding, ...this.#round, ...joining])]
-      .flatMap((name) => this.#entries.get(name) ?? [])
-      .toSorted((a, b) => priorityOf(b) - priorityOf(a) || urgencyOf(b) - urgencyOf(a) || a.workload.index - b.workload.index);
+    return [...new Set([...holders, ...this.#round.head(max), ...urgent, ...moreImportant])]
+      .toSorted((a, b) => priorityOf(b) - priorityOf(a) || urgencyOf(b) - urgencyOf(a) || a.workload.index - b.workload.index)
+      .slice(0, max);
   }
 
   /** Returns how long its bids may take. A late node holds up all auctions, so later tries wait long only once in a period. */
   begin(entry: Entry, now: number): number {
     const isRetry = entry.period !== periodOf(now);
-    entry.dueAt = Infinity;
+    this.#reschedule(entry, Infinity);
     entry.period = periodOf(now);
     return windowsMs[entry.tries] ?? (isRetry ? Math.max(...windowsMs) : windowMs);
   }
 
   end(entry: Entry, result: "decided" | "preempting" | "undecided" | "unserved", now: number): void {
-    if (result === "unserved") return void (entry.dueAt = -Infinity);
-    this.#round.delete(entry.workload.id);
+    if (result === "unserved") return this.#reschedule(entry, -Infinity);
+    const current = this.#entries.get(entry.workload.id);
+    if (current !== undefined) this.#round.delete(current);
     // Retries share a batch. Apart, two workloads could each get the same half of a large pool for ever.
     const retryAt = (periodOf(now) + 1) * retryMs;
-    entry.dueAt = Math.min(entry.dueAt, result === "undecided" ? now + Math.min(unheardMsMax, unheardMs * entry.tries) : retryAt);
+    const againAt = result === "undecided" ? now + Math.min(unheardMsMax, unheardMs * entry.tries) : retryAt;
+    this.#reschedule(entry, Math.min(entry.dueAt, againAt));
     // A preempting workload's tries start over, so that one late answer from the node of its victims does not preempt further instances.
     entry.tries = result === "preempting" ? 0 : entry.tries + 1;
+  }
+
+  #allDue(now: number): readonly Queued[] {
+    const due = new Array<Queued>();
+    for (const entry of this.#schedule) {
+      if (entry.dueAt > now) break;
+      due.push(entry);
+    }
+    return due;
+  }
+
+  #reschedule(entry: Entry, dueAt: number): void {
+    const current = this.#entries.get(entry.workload.id);
+    // A plan has replaced or removed the entry during its auction.
+    if (current !== entry) return;
+    this.#schedule.delete(current);
+    current.dueAt = dueAt;
+    this.#schedule.add(current);
   }
 }
