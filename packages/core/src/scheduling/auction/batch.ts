@@ -16,8 +16,11 @@ import { NicAllocator } from "../../workloads/network/allocate.ts";
 export const batchBytesMax = 512 * 1024;
 /** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
 const headroomBytes = 32 * 1024;
-/** The most bids that one batch scores. The leader sends no heartbeat meanwhile; twice as many took most of an election timeout. */
-const effortMax = 50_000;
+/**
+ * The most bids that one batch compares. The leader sends no heartbeat meanwhile. A pool asks 256 nodes by default, so a batch can give
+ * each of them one instance. With fewer, nodes would bid in vain; with more, instances would crowd on the nodes that were asked.
+ */
+const effortMax = 256 * 256;
 
 export class Batch {
   readonly world: World;

@@ -25,8 +25,15 @@ export class Spread {
 
   add(name: string | undefined, count = 1): void {
     if (this.#by === undefined || name === undefined) return;
+    const domain = this.#findDomain(name, this.#by);
+    if (domain !== undefined) this.#counts.set(domain, (this.#counts.get(domain) ?? 0) + count);
+  }
+
+  /** Each batch counts all instances of its workloads, so the default spread reads no row. Only candidates are asked for their counts. */
+  #findDomain(name: string, by: string): string | undefined {
+    if (by === "node") return name;
     const node = findCandidate(this.#world, name);
-    if (node !== undefined) this.#counts.set(domainOf(node, this.#by), this.countAt(node) + count);
+    return node && domainOf(node, by);
   }
 }
 

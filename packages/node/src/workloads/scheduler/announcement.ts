@@ -26,8 +26,11 @@ import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backu
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
 
-/** When one of these is reached, no further workload is added. */
-export const limits = { lots: 500, vacancies: 1_000, requests: 64, selections: 16, needs: 64, nodes: 512 };
+/**
+ * When one of these is reached, no further workload is added. All writes wait while the leader decides a batch and the members apply it,
+ * and a workload costs them several times as much as a further instance. So `lots` is low.
+ */
+export const limits = { lots: 200, vacancies: 1_000, requests: 64, selections: 16, needs: 64, nodes: 512 };
 /** A failure is recorded after so many auctions in which some node was not heard, besides those that it takes to ask all in turn. */
 const patience = 4;
 
