@@ -5,6 +5,7 @@ import { collectConditions } from "../alert-rule/rules.ts";
 import { deploymentConditions } from "../../delivery/deployment/conditions.ts";
 import type { DeploymentRow } from "../../delivery/deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
 import { samples as machineSamples } from "../../metal/machine/testing/samples.ts";
 import { AgentReported } from "../../cluster/agent/events.ts";
 import { NodeLost, NodeSuspected } from "../../cluster/member/events.ts";
@@ -90,6 +91,24 @@ it("an agent's report has its node's workloads checked again, unless it only cou
   expect(readsAfter({ running: 0, strays: ["placement/db.0.a"] })).toBeGreaterThan(3);
   readsAfter({ running: 1 });
   expect(readsAfter({ running: 2 }, "second")).toBeGreaterThan(3);
+});
+
+it("a pass checks fewer than 200 of 1,000 new workloads, and later passes check the rest", () => {
+  const bench = new AlertBench();
+  bench.join(["a1"]);
+  const checked = new Set<string>();
+  const by: World["by"] = (table, index, key) => {
+    if (index === "workload") checked.add(key);
+    return bench.world.by(table, index, key);
+  };
+  bench.apply(...Array.from({ length: 1_000 }, (_, number) => sample("WorkloadDeclared", { id: `work-${number}` })));
+  const evaluator = new AlertEvaluator({ ...bench.world, by }, collectConditions(registry.nouns));
+  const passAt = (now: number) => evaluator.notice({ changed: new Set(), sweep: now === 0 }, now, bench.now + now);
+  passAt(0);
+  passAt(5_000);
+  expect(checked.size).toBeLessThan(200);
+  for (let now = 5_500; now <= 8_000; now += 500) passAt(now);
+  expect(checked.size).toBe(1_000);
 });
 
 it("a deployment whose versions both fail offers no promotion", () => {

@@ -36,8 +36,8 @@ const flapping = { restartsMin: 3, withinMs: 250_000 };
 /** A run is overdue only when the next due time is so long ago. */
 const overdueAfterMs = 1_000;
 
-/** A check reads all placements of its workload, so it counts as one further check for every five of them. */
-const cost = (world: World, name: string): number => 1 + world.countBy(placements, "workload", name) / 5;
+/** A check reads several tables or plans its workload, so it counts as three checks, and as one more for every five placements. */
+const cost = (world: World, name: string): number => 3 + world.countBy(placements, "workload", name) / 5;
 
 export const workloadConditions: readonly Condition<WorkloadRow>[] = [
   {
