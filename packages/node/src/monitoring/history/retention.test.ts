@@ -1,5 +1,7 @@
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
+import type { EventStore } from "@aether/store/internal/types";
 import { registry } from "@aether/core/internal/registry";
-import { clusterId, firstMembers } from "@aether/core/internal/testing/rules-bench";
+import { clusterId, firstMembers, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { OneMember, operator } from "@aether/store/internal/events/testing/one-member";
 import { expect, it, onTestFinished } from "vitest";
@@ -39,4 +41,26 @@ it("a new cluster keeps the entries of 90 days, however many they are", async ()
   await passDays(115);
   await expect.poll(() => member.log.first()).toBeGreaterThan(20);
   expect(member.log.entries.length).toBeGreaterThanOrEqual(90);
+});
+
+it("the log's limit of size follows the configuration, which is not parsed for each commit", () => {
+  const { world } = readyCluster(1);
+  const store = { world } as unknown as EventStore;
+  let keep = keepDefault;
+  const retention = logRetention(() => keep);
+  expect(retention.bytesMax(store)).toBe(512 * 2 ** 20);
+  keep = 500;
+  expect(retention.bytesMax(store)).toBeUndefined();
+
+  let reads = 0;
+  const history = {
+    get max_size() {
+      reads += 1;
+      return "1MiB";
+    },
+  };
+  world.apply([ClusterConfigured.of("home", { configuration: { history } })], { at: 0 });
+  expect(retention.bytesMax(store)).toBe(2 ** 20);
+  reads = 0;
+  expect([retention.bytesMax(store), reads]).toEqual([2 ** 20, 0]);
 });

@@ -1,5 +1,6 @@
 /** How far back a member's log is to reach, and how far it does. */
 import { historyRetentionOf } from "@aether/core/internal/cluster/cluster/retention";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { registry } from "@aether/core/internal/registry";
 import { Kind, type LogView } from "@aether/raft/internal/types";
 import { decodeCurrent } from "@aether/store/internal/events/entry-codec";
@@ -19,8 +20,20 @@ export const logRetention = (keepEntries: () => number): LogRetention => ({
     // A log begins with entries that have no time. Without them it could no longer be replayed from the empty world.
     return (await readEntryTime(store, wanted - 1)) === 0 ? first : wanted;
   },
-  bytesMax: (store) => historyRetentionOf(store.world, keepEntries()).bytesMax,
+  bytesMax: cachedBytesMax(keepEntries),
 });
+
+/** The store asks after each commit, so the configuration is parsed again only when it may have changed. */
+function cachedBytesMax(keepEntries: () => number): LogRetention["bytesMax"] {
+  let known: { readonly cluster: unknown; readonly keep: number; readonly bytesMax: number | undefined } | undefined;
+  return ({ world }) => {
+    const cluster = theCluster(world)?.row;
+    const keep = keepEntries();
+    if (known?.keep !== keep || known.cluster !== cluster)
+      known = { cluster, keep, bytesMax: historyRetentionOf(world, keep).bytesMax };
+    return known.bytesMax;
+  };
+}
 
 /** A member's status must not wait for its disk, so the time is read once after each compaction. */
 const oldestTimes = new WeakMap<LogView, { readonly first: number; readonly at: number }>();
