@@ -92,6 +92,19 @@ describe("a command stream", () => {
     expect(t.session.inFlight).toBe(1);
   });
 
+  it("sends answers together, and at once when no other can follow", async () => {
+    const t = arrange();
+    t.send(...[1, 2].map((seq) => [seq, { type: "SetSetting", id: "a", value: seq }]));
+    await settled();
+    t.sent.length = 0;
+    t.held[0]?.done(ok(8));
+    expect(t.sent).toEqual([]);
+    t.held[1]?.done(ok(9));
+    expect(t.sent.map((frames) => frames.length)).toEqual([2]);
+    await settled();
+    expect(t.sent).toHaveLength(1);
+  });
+
   it("does not hide a broken invariant of the store", () => {
     expect(() => arrange().send([1, { type: "SetSetting", id: "broken", value: 1 }])).toThrow(Broken);
   });
@@ -198,8 +211,8 @@ describe("a command stream", () => {
     const t = arrange();
     await settled();
     t.send([1, { type: "SetSetting", id: "a", value: 1 }, null]);
-    t.held[0]?.done(ok(5));
     t.state.buffered = 2 * 1024 * 1024;
+    t.held[0]?.done(ok(5));
     await settled();
     expect(t.state.paused).toBe(true);
     t.state.buffered = 1000;

@@ -97,6 +97,8 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     if (!a.ok) return refuse(seq, a.rejection);
     const frame = [seq, frameKinds.done, a.index, a.version, a.changed, a.replayed] as const;
     send(a.answer === undefined ? frame : [...frame, a.answer]);
+    // No other answer can join the last one. It leaves before the store tells views and controllers of the change.
+    if (inFlight === 0) flush();
   };
   const submitInTurn = commandSubmitter(socket, caller, d, settled);
   const answerReads = readAnswerer(d.store, (frame) => {
