@@ -17,10 +17,10 @@ export const batchBytesMax = 512 * 1024;
 /** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
 const headroomBytes = 32 * 1024;
 /**
- * The most bids that one batch compares. The leader sends no heartbeat meanwhile. A pool asks 256 nodes by default, so a batch can give
- * each of them one instance. With fewer, nodes would bid in vain; with more, instances would crowd on the nodes that were asked.
+ * How many bids one batch compares. The leader sends no heartbeat meanwhile. A batch goes beyond `usual` only until each bidder could have
+ * one instance: with fewer, nodes would bid in vain, and with more, instances would crowd on the nodes that were asked.
  */
-const effortMax = 256 * 256;
+const effortLimits = { usual: 50_000, most: 256 * 256 };
 
 export class Batch {
   readonly world: World;
@@ -37,6 +37,7 @@ export class Batch {
   /** The number of the next auction. */
   n = 0;
   effort = 0;
+  #effortMax = effortLimits.usual;
   #bytes = 0;
   readonly #fields = new Map<string, readonly [Selection, Field]>();
   readonly #keptBids = new Map<Field, { readonly demand: string; readonly bids: KeptBids }>();
@@ -57,7 +58,7 @@ export class Batch {
   }
 
   get isFull(): boolean {
-    return this.#bytes > batchBytesMax - headroomBytes || this.effort > effortMax;
+    return this.#bytes > batchBytesMax - headroomBytes || this.effort > this.#effortMax;
   }
 
   /** Workloads with the same constraints and needs, given as `likeness`, share one check of their bidders. */
@@ -94,6 +95,7 @@ export class Batch {
       if (admitted.reason === "late") awaitsTrial ||= !("reason" in this.bidders.admitUntried(name, constraints, needs));
     }
     this.effort += nodes.length;
+    this.#effortMax = Math.max(this.#effortMax, Math.min(effortLimits.most, bidders.length ** 2));
     return { asked: nodes.length, bidders, others: tallies.list(), busy: this.bidders.busyRangeOf(bidders), awaitsTrial };
   }
 

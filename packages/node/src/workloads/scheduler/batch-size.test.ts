@@ -15,6 +15,15 @@ it("one round of bids gives each asked node one instance, and no node two while 
   expect(new Set(market.won.map(({ bids }) => bids[0]?.[0])).size).toBe(300);
 });
 
+it("a round in which some nodes are late gives no other node a second instance", async () => {
+  const market = new Market(...Array.from({ length: 300 }, (_, number) => `a${number}`));
+  for (let number = 100; number < 110; number++) market.box(`a${number}`).silent = true;
+  await market.run("web", { replicas: 280 }, memory(1));
+  const firstBatch = market.won.slice(0, listBatches(market)[0]?.length);
+  expect(new Set(firstBatch.map(({ bids }) => bids[0]?.[0])).size).toBe(firstBatch.length);
+  expect(firstBatch.length).toBeGreaterThan(240);
+});
+
 it("a burst of small workloads is decided 200 at a time", async () => {
   const market = new Market("a1", "a2", "a3");
   const resources = { cpuMillis: 10, memoryBytes: 2 ** 22, diskBytes: 0 };
