@@ -2,10 +2,8 @@
 import { hash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
-import { join } from "node:path";
 import { readBuildRecord, readCommit, type BuildRecord } from "../scripts/build/record.ts";
-
-const builtDaemon = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
+import { builtDaemon } from "./builds.ts";
 
 /** One line; the load is what else the machine did just before. */
 export function machineLine(): string {

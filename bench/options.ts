@@ -1,5 +1,6 @@
 /** The command line of the bench: which parts, and how much of each. */
 import { parseArgs } from "node:util";
+import type { Build } from "./builds.ts";
 
 export interface BenchOptions {
   /** A look: small numbers, nothing that a conclusion could stand on. */
@@ -24,7 +25,7 @@ export interface BenchOptions {
   readonly agents: number;
   readonly etcd: boolean;
   /** Bundled daemons that are compared; the first is the one that single-cluster parts use. */
-  readonly builds: readonly { readonly name: string; readonly program: string }[];
+  readonly builds: readonly Build[];
   /** Folder of the results. */
   readonly out: string;
 }
@@ -70,6 +71,7 @@ export const optionLines: readonly string[] = [
   `--in-flight LIST       requests in flight (${points.full.join(",")}; quick: ${points.quick.join(",")})`,
   "--no-etcd              Aether alone",
   "--build NAME=FILE      a bundled aetherd instead of packages/node/dist/aetherd.js; several for commits and reads",
+  "                       waits, compose and fairness measure it beside this checkout's, and need it in its built checkout",
   "--out FOLDER           where results go (bench/results; of --quick and --build: bench/.work/results)",
 ];
 
@@ -137,14 +139,11 @@ export const separate: Readonly<Record<string, string>> = {
   apply: "./apply.ts",
   log: "./log-storage.ts",
   flip: "./bond-flip.ts",
-  compose: "./compose/waits.ts",
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
-  waits: "./waits.ts",
   soak: "./soak/run.ts",
   driver: "./raft-driver.ts",
   instances: "./instances.ts",
-  fairness: "./fairness/measure.ts",
   upload: "./upload.ts",
   leases: "./leases.ts",
   logs: "./logs/measure.ts",

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { readFileSync } from "node:fs";
 import { separate, parseBench } from "./options.ts";
 import { pages, partBlock, partNames, withBlocks } from "./page.ts";
-import { parts } from "./parts.ts";
+import { isNamedBy, parts } from "./parts.ts";
 import { countsOf } from "./inspector.ts";
 import { minimums } from "./guards.ts";
 import { growthSteps } from "./growth.ts";
@@ -33,21 +33,21 @@ describe("the pages of results", () => {
     expect(partBlock("growth", undefined)).toContain("npm run bench -- growth");
   });
 
-  it("has a block for the summary and for every part that can be measured", () => {
-    const blocks = [...text.matchAll(/<!-- measured: ([a-z]+) -->/g)].map(([, name = ""]) => name);
-    expect(blocks.toSorted()).toEqual(["summary", ...partNames].toSorted());
+  it("has a block for each summary and for every part that can be measured", () => {
+    const blocks = [...text.matchAll(/<!-- measured: ([a-z-]+) -->/g)].map(([, name = ""]) => name);
+    expect(blocks.toSorted()).toEqual(["summary", "waits", ...partNames].toSorted());
     expect(parts.map(({ name }) => name).toSorted()).toEqual([...partNames].toSorted());
   });
 
   it("names no command that the bench does not take", () => {
-    const known = new Set<string>([...partNames, "page", ...Object.keys(separate)]);
+    const known = [...partNames, "page", ...Object.keys(separate)];
     const commands = [...text.matchAll(/npm run bench -- ([^`\n#|]+)/g)].map(([, args = ""]) => args.trim());
     expect(commands.length).toBeGreaterThan(3);
     for (const command of commands) {
       const args = command.split(/\s+/).filter((arg) => arg !== "PART" && arg !== "");
       const parsed = parseBench(args, { program: "p", results: "r", scratch: "s" });
       expect(parsed, command).toMatchObject({ ok: true });
-      if (parsed.ok) expect(parsed.request.parts.filter((name) => !known.has(name))).toEqual([]);
+      if (parsed.ok) expect(parsed.request.parts.filter((word) => !known.some((name) => isNamedBy(word, name)))).toEqual([]);
     }
   });
 });

@@ -42,6 +42,8 @@ import { volumeMigrationBlock } from "./migration/volume-tables.ts";
 import { machineBackupsBlock } from "./machine-backups/tables.ts";
 import { archivesBlock, manyFilesBlock } from "./small-files/tables.ts";
 import { volumesBlock } from "./volumes/tables.ts";
+import { fairnessBlock } from "./fairness/tables.ts";
+import { waitsBlock, waitsSummaryBlock } from "./waits/tables.ts";
 
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
 const end = "<!-- /measured -->";
@@ -58,6 +60,12 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   startup: startupBlock,
   secrets: secretsBlock,
   nomad: nomadBlock,
+  "waits-deployments": waitsBlock,
+  "waits-process": waitsBlock,
+  "waits-upgrade": waitsBlock,
+  "waits-hosts": waitsBlock,
+  compose: waitsBlock,
+  fairness: fairnessBlock,
   sites: sitesBlock,
   operator: operatorBlock,
   telemetry: telemetryBlock,
@@ -110,7 +118,7 @@ export function partBlock<P extends PartName>(part: P, saved: Saved<Results[P]> 
 /** Replaces every named block of the page; throws when a block of the page has no text or an end is missing. */
 export function withBlocks(page: string, texts: Readonly<Record<string, string>>): string {
   return page.replaceAll(
-    /<!-- measured: ([a-z]+) -->([\s\S]*?)(<!-- \/measured -->|(?=<!-- measured:)|$)/g,
+    /<!-- measured: ([a-z-]+) -->([\s\S]*?)(<!-- \/measured -->|(?=<!-- measured:)|$)/g,
     (_, name, __, close) => {
       const text = texts[name as string];
       if (text === undefined || close !== end) throw new Error(`the page's block "${name}" is unknown or has no end`);
@@ -132,6 +140,7 @@ export function writePages(folder: string): void {
   }
   const texts = {
     summary: summaryBlock(measured),
+    waits: waitsSummaryBlock(measured),
     ...Object.fromEntries(partNames.map((part) => [part, partBlock(part, measured[part] as never)])),
   };
   for (const page of pages) {

@@ -7,9 +7,11 @@ import { step } from "./agents/meters.ts";
 import { measureArchive } from "./bundles/archive.ts";
 import { measurePulls } from "./bundles/pulls.ts";
 import { measureClouds } from "./clouds.ts";
+import { measureCompose } from "./compose/waits.ts";
 import { measureDashboard } from "./dashboard/measure.ts";
 import { measureDeploy } from "./deploy/measure.ts";
 import { measureFailover } from "./failover.ts";
+import { measureFairness } from "./fairness/measure.ts";
 import { measureFencing } from "./fencing/measure.ts";
 import { measureGrowth } from "./growth.ts";
 import { measureGuards } from "./guards.ts";
@@ -40,6 +42,7 @@ import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
 import { measureTelemetry } from "./telemetry/measure.ts";
 import { measureVolumes } from "./volumes/measure.ts";
+import { measureDeploymentWaits, measureHostWaits, measureProcessWaits, measureUpgradeWaits } from "./waits/measure.ts";
 
 export interface Part<P extends PartName = PartName> {
   readonly name: P;
@@ -50,10 +53,15 @@ export interface Part<P extends PartName = PartName> {
   readonly scene: Scene | null;
   /** Another part that is measured whenever this one is. */
   readonly brings?: PartName;
+  /** It measures this checkout's build beside those of `--build`. Other parts measure those in its place. */
+  readonly addsOwnBuild?: true;
   readonly measure: (stage: Stage) => Promise<Results[P]>;
 }
 
 const part = <P extends PartName>(p: Part<P>): Part => p;
+
+/** A word names one part, or all that begin with it and a hyphen. */
+export const isNamedBy = (word: string, name: string): boolean => name === word || name.startsWith(`${word}-`);
 
 /** `memory` before `restart`: resident memory is of processes that have not been started again. */
 export const parts: readonly Part[] = [
@@ -137,6 +145,60 @@ export const parts: readonly Part[] = [
     quickMinutes: 6,
     scene: null,
     measure: measureNomad,
+  }),
+  part({
+    name: "waits-deployments",
+    about: "a first deployment and a rollback, until visitors get them (needs haproxy)",
+    minutes: 5,
+    quickMinutes: 2,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureDeploymentWaits,
+  }),
+  part({
+    name: "waits-process",
+    about: "a command until its process runs, beside Nomad where that is installed (needs root)",
+    minutes: 4,
+    quickMinutes: 1.5,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureProcessWaits,
+  }),
+  part({
+    name: "waits-upgrade",
+    about: "an upgrade of three local nodes (needs haproxy)",
+    minutes: 10,
+    quickMinutes: 4,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureUpgradeWaits,
+  }),
+  part({
+    name: "waits-hosts",
+    about: "a bootstrap of three machines over ssh (needs root and npm run test:tools)",
+    minutes: 6,
+    quickMinutes: 2.5,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureHostWaits,
+  }),
+  part({
+    name: "compose",
+    about: "a Compose project's start and update, beside Compose and Swarm (needs root and npm run test:tools)",
+    minutes: 8,
+    quickMinutes: 5,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureCompose,
+  }),
+  part({
+    name: "fairness",
+    about: "a client's writes, and a failover, during another client's declarations, lists and searches",
+    minutes: 10,
+    quickMinutes: 4,
+    scene: null,
+    addsOwnBuild: true,
+    measure: measureFairness,
   }),
   part({
     name: "secrets",

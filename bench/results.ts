@@ -25,6 +25,8 @@ import type { MigrationData } from "./migration/tables.ts";
 import type { ArchivesData, ManyFilesData } from "./small-files/tables.ts";
 import type { VolumeMigrationData } from "./migration/volume-tables.ts";
 import type { MachineBackupsData } from "./machine-backups/tables.ts";
+import type { FairnessData } from "./fairness/tables.ts";
+import type { WaitsData } from "./waits/tables.ts";
 import type { VolumesData } from "./volumes/tables.ts";
 
 export interface Saved<T> {
@@ -250,6 +252,12 @@ export interface Results {
   readonly startup: StartupData;
   readonly secrets: SecretsData;
   readonly nomad: NomadData;
+  readonly "waits-deployments": WaitsData;
+  readonly "waits-process": WaitsData;
+  readonly "waits-upgrade": WaitsData;
+  readonly "waits-hosts": WaitsData;
+  readonly compose: WaitsData;
+  readonly fairness: FairnessData;
   readonly sites: SitesData;
   readonly operator: OperatorData;
   readonly telemetry: TelemetryData;

@@ -5,17 +5,18 @@
 import { join, relative } from "node:path";
 // oxlint-disable-next-line import/no-unassigned-import -- it must run before the parts are loaded
 import "./tools.ts";
+import { builtDaemon, withOwnBuild } from "./builds.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
 import { partBlock, readMeasured, writePages } from "./page.ts";
 import { summaryBlock } from "./summary.ts";
-import { parts, type Part } from "./parts.ts";
+import { isNamedBy, parts, type Part } from "./parts.ts";
 import { loadResult, saveResult } from "./results.ts";
 import { report, Stage, type Scene } from "./stage.ts";
 
 const root = join(import.meta.dirname, "..");
 const defaults = {
-  program: join(root, "packages/node/dist/aetherd.js"),
+  program: builtDaemon,
   results: join(root, "bench/results"),
   scratch: join(root, "bench/.work/results"),
 };
@@ -23,12 +24,13 @@ const defaults = {
 const minutesOf = (part: Part, quick: boolean): number => (quick ? part.quickMinutes : part.minutes);
 
 function help(): string {
-  const row = (name: string, minutes: string, about: string): string => `  ${name.padEnd(10)} ${minutes.padStart(8)}  ${about}`;
+  const row = (name: string, minutes: string, about: string): string => `  ${name.padEnd(17)} ${minutes.padStart(8)}  ${about}`;
   return [
     "npm run bench [-- PART… OPTIONS]   measures Aether beside etcd 3.4 on this machine",
     "",
     "Parts (all, when none is named), and about how long each takes:",
     ...parts.map(({ name, minutes, about }) => row(name, `${minutes} min`, about)),
+    row("waits", "", "all parts whose names begin so"),
     row("page", "", "writes the tables in docs/evidence and the curves from the results, after any parts that are named"),
     ...Object.keys(separate).map((name) => row(name, "", `runs bench/${separate[name]?.slice(2)}`)),
     "",
@@ -51,10 +53,11 @@ async function main(args: readonly string[]): Promise<number> {
     await import(program);
     return 0;
   }
-  const asked = request.parts.filter((name) => name !== "page");
+  const words = request.parts.filter((word) => word !== "page");
   const writesPages = request.parts.includes("page");
-  const unknown = asked.filter((name) => !parts.some((part) => part.name === name));
+  const unknown = words.filter((word) => !parts.some(({ name }) => isNamedBy(word, name)));
   if (unknown.length > 0) return usage(`there is no part called ${unknown.join(", ")}`);
+  const asked = parts.map(({ name }) => name).filter((name) => words.some((word) => isNamedBy(word, name)));
   const exitCode = writesPages && asked.length === 0 ? 0 : await measure({ ...request, parts: asked }, args);
   if (writesPages) writePages(request.options.out);
   return exitCode;
@@ -104,7 +107,8 @@ async function attempted(stage: Stage, part: Part, args: readonly string[]): Pro
 async function measurePart(stage: Stage, part: Part, args: readonly string[]): Promise<void> {
   const { options } = stage;
   const machine = machineLine();
-  const commit = options.builds.map(({ program }) => commitLine(program)).join(", ");
+  const builds = part.addsOwnBuild ? withOwnBuild(options.builds) : options.builds;
+  const commit = builds.map(({ program }) => commitLine(program)).join(", ");
   report(`\n${part.name}: ${part.about}; about ${minutesOf(part, options.quick)} minutes`);
   const began = performance.now();
   const data = await part.measure(stage);
@@ -113,7 +117,7 @@ async function measurePart(stage: Stage, part: Part, args: readonly string[]): P
     when: new Date().toISOString(),
     machine,
     commit,
-    command: ["npm run bench --", part.name, ...args.filter((arg) => !parts.some(({ name }) => name === arg))].join(" "),
+    command: ["npm run bench --", part.name, ...args.filter((arg) => !parts.some(({ name }) => isNamedBy(arg, name)))].join(" "),
     quick: options.quick,
     tookSeconds: (performance.now() - began) / 1_000,
     data,

@@ -1,22 +1,51 @@
-/**
- * `npm run bench -- compose [--rounds N] [--build NAME=FILE]…`: how long a Compose project takes until it serves, and until it serves a new
- * image, beside Compose and Swarm. Each has a machine with Docker in the lab of hosts, and they take turns. Needs root.
- */
-import { dirname, join } from "node:path";
+/** The part `compose`: a project's start and update, beside Compose and Swarm. The method is in docs/evidence/benchmarks/waits.md. */
+import { join } from "node:path";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { serveImages } from "../../packages/cli/src/journey/testing/rented/registry.ts";
-import { builtCommand } from "../../packages/cli/src/testing/built-command.ts";
 import { operatorIn } from "../../packages/cli/src/testing/hosts-operator.ts";
-import { commitLine, machineLine } from "../machine.ts";
-import { fixed, markdown } from "../markdown.ts";
-import { parseBench } from "../options.ts";
-import { highest, lowest, median } from "../statistics.ts";
+import { commandOf, withOwnBuild } from "../builds.ts";
+import { fixed } from "../markdown.ts";
+import { report, type Stage } from "../stage.ts";
+import { waitRows, type Sample, type WaitsData } from "../waits/tables.ts";
 import { aether, compose, swarm, type Contender, type Machine } from "./contenders.ts";
 import { buildImages, type Project } from "./project.ts";
 
-const columns = ["new project serves", "its command ends", "new image serves", "its command ends"];
+const rows = [
+  waitRows.newProject,
+  "a new Compose project, until the command ends",
+  waitRows.newImage,
+  "a new image in it, until the command ends",
+];
 
 const machineAt = (place: number): Machine => ({ name: `host${place}`, address: `192.0.2.${11 + place}` });
+
+export async function measureCompose(stage: Stage): Promise<WaitsData> {
+  const obstacle = labObstacle();
+  if (obstacle !== null) throw new Error(`no lab on this computer: ${obstacle}`);
+  const builds = withOwnBuild(stage.options.builds);
+  const names = Array.from({ length: builds.length + 2 }, (_, place) => machineAt(place).name);
+  const lab = await HostsLab.open(names.map((name) => ({ name, engine: "docker", diskGiB: 200 })));
+  const clusters = builds.map((build) => ({ ...build, operator: operatorIn(lab, "bench", 1, []) }));
+  const stop = async (): Promise<void> => {
+    await lab.close();
+    for (const { operator } of clusters) await operator.dispose();
+  };
+  const running = stage.watch({ stop });
+  const env = {};
+  await buildImages(join(lab.folder, "images"));
+  await serveImages({ lab, operator: { env } }, join(lab.folder, "images"), names);
+  const ours = clusters.map(({ name, program, operator }, place) => {
+    operator.command = commandOf(program);
+    Object.assign(operator.env, env);
+    return aether(name, machineAt(place), operator);
+  });
+  const peers = [compose(machineAt(builds.length), lab), swarm(machineAt(builds.length + 1), lab)];
+  const samples = await takeTurns(lab, [...ours, ...peers], stage.options.rounds);
+  await stage.end(running);
+  const hasFinished = ({ title }: Contender): boolean => samples.some(({ side }) => side === title);
+  if (samples[0]?.side !== builds[0]?.name) throw new Error("this checkout's build was not measured");
+  return { samples, peers: peers.filter(hasFinished).map(({ title }) => title) };
+}
 
 /** The seconds until the page is that of the project's tag, and until the command ends. */
 function timeDeployment(lab: HostsLab, contender: Contender, project: Project): Promise<readonly number[]> {
@@ -26,7 +55,7 @@ function timeDeployment(lab: HostsLab, contender: Contender, project: Project): 
   return Promise.all([served, contender.deploy(project)].map((work) => work.then(() => (performance.now() - beganAt) / 1_000)));
 }
 
-/** One time for each column. */
+/** One time for each row. */
 async function timeRound(lab: HostsLab, contender: Contender, round: number): Promise<readonly number[]> {
   const project: Project = { name: `shop${round}`, port: 8100 + round, tag: "one" };
   try {
@@ -43,59 +72,23 @@ async function timeRound(lab: HostsLab, contender: Contender, round: number): Pr
 }
 
 /** Round 0 pulls the images, and does not count. A contender that fails drops out, so that the others still give their figures. */
-async function measure(lab: HostsLab, contenders: readonly Contender[], roundCount: number): Promise<readonly string[][]> {
-  const results = new Map(contenders.map((contender) => [contender, new Array<readonly number[]>()]));
+async function takeTurns(lab: HostsLab, contenders: readonly Contender[], roundCount: number): Promise<readonly Sample[]> {
+  const results = new Map(contenders.map((contender) => [contender, new Array<Sample>()]));
   const dropOut = (contender: Contender, error: unknown): void => {
-    console.error(`${contender.title} has failed: ${String(error)}`);
+    report(`${contender.title} has failed: ${String(error)}`);
     results.delete(contender);
   };
   await Promise.all(contenders.map((contender) => contender.prepare().catch((error: unknown) => dropOut(contender, error))));
   for (let round = 0; round <= roundCount; round++) {
-    for (const [contender, rounds] of results) {
+    for (const [contender, samples] of results) {
       try {
-        const seconds = await timeRound(lab, contender, round);
-        console.error(`round ${round}, ${contender.title}: ${seconds.map((each) => fixed(each, 2)).join(", ")}`);
-        if (round > 0) rounds.push(seconds);
+        const times = await timeRound(lab, contender, round);
+        report(`round ${round}, ${contender.title}: ${times.map((each) => fixed(each, 2)).join(", ")}`);
+        if (round > 0) samples.push(...times.map((seconds, at) => ({ row: rows[at] ?? "", side: contender.title, seconds })));
       } catch (error) {
         dropOut(contender, error);
       }
     }
   }
-  return Array.from(results, ([{ title }, rounds]) => [title, ...columns.map((_, column) => formatColumn(rounds, column))]);
+  return [...results.values()].flat();
 }
-
-function formatColumn(rounds: readonly (readonly number[])[], column: number): string {
-  const seconds = rounds.flatMap((round) => round[column] ?? []);
-  return `${fixed(median(seconds), 1)} s (${fixed(lowest(seconds), 1)} to ${fixed(highest(seconds), 1)})`;
-}
-
-async function main(): Promise<void> {
-  const parsed = parseBench(process.argv.slice(2), { program: builtCommand, results: "", scratch: "" });
-  if (!parsed.ok) throw new Error(parsed.why);
-  const obstacle = labObstacle();
-  if (obstacle !== null) throw new Error(`no lab on this computer: ${obstacle}`);
-  const { builds, rounds } = parsed.request.options;
-  const names = Array.from({ length: 2 + builds.length }, (_, place) => machineAt(place).name);
-  const lab = await HostsLab.open(names.map((name) => ({ name, engine: "docker", diskGiB: 200 })));
-  const clusters = builds.map((build) => ({ ...build, operator: operatorIn(lab, "bench", 1, []) }));
-  try {
-    const env = {};
-    await buildImages(join(lab.folder, "images"));
-    await serveImages({ lab, operator: { env } }, join(lab.folder, "images"), names);
-    const contenders = [compose(machineAt(0), lab), swarm(machineAt(1), lab)];
-    for (const { name, program, operator } of clusters) {
-      operator.command = join(dirname(program), "aether.js");
-      Object.assign(operator.env, env);
-      contenders.push(aether(name, machineAt(contenders.length), operator));
-    }
-    const rows = await measure(lab, contenders, rounds);
-    console.log(`Commit ${commitLine()}, medians of ${rounds} rounds. Machine: ${machineLine()}.\n`);
-    console.log(markdown([["", ...columns], ...rows]));
-    if (rows.length < contenders.length) throw new Error("not all were measured");
-  } finally {
-    await lab.close();
-    for (const { operator } of clusters) await operator.dispose();
-  }
-}
-
-await main();

@@ -1,4 +1,4 @@
-/** What the busy client does. Each load resolves with a few words on what it got done. */
+/** What the busy client does. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
@@ -9,7 +9,6 @@ import type { ClientTlsOptions } from "@aether/node/internal/base/pki/tls";
 import { openHop } from "@aether/node/internal/cluster/client/open-hop";
 import type { StreamAnswer, StreamClient } from "@aether/node/internal/cluster/client/stream-client";
 import type { Equip, Fleet } from "../agents/fleet.ts";
-import { whole } from "../markdown.ts";
 
 export const declarations = 4_000;
 const readers = 8;
@@ -24,21 +23,22 @@ export async function timeCommand(client: StreamClient, command: Command): Promi
   return performance.now() - beganAt;
 }
 
-export async function declareAll(client: StreamClient): Promise<string> {
+/** Resolves with the milliseconds until the last answer. */
+export async function declareAll(client: StreamClient): Promise<number> {
   const spec = specOf();
   const commands = Array.from({ length: declarations }, (_, number) => DeclareWorkload.of(`work-${number}`, { spec }));
   const times = await Promise.all(commands.map((command) => timeCommand(client, command)));
-  return `${whole(declarations)} declarations in ${whole(Math.max(...times))} ms`;
+  return Math.max(...times);
 }
 
-export async function readRepeatedly(what: string, read: () => Promise<unknown>): Promise<string> {
+export async function readRepeatedly(read: () => Promise<unknown>): Promise<{ readonly count: number }> {
   const until = performance.now() + readingMs;
   let count = 0;
   const repeat = async (): Promise<void> => {
     for (; performance.now() < until; count++) await read();
   };
   await Promise.all(Array.from({ length: readers }, repeat));
-  return `${count} ${what}, ${readers} at a time`;
+  return { count };
 }
 
 export async function searchLogs(address: string, tls: ClientTlsOptions, node: string): Promise<void> {

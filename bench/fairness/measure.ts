@@ -1,9 +1,4 @@
-/**
- * `npm run bench -- fairness [follower|leader] [--build NAME=FILE]…`: through one member, a client declares 4,000 workloads on 100 simulated
- * nodes, then lists them, then searches logs. Meanwhile another client writes a setting through the same member, 20 times a second.
- * Two nodes with a singleton die: one fails over in the quiet cluster, and the other during the declarations.
- */
-import { join } from "node:path";
+/** The part `fairness`: writes and a failover beside a busy client. The method is in docs/evidence/benchmarks/waits.md. */
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { LabelAgent } from "@aether/core/internal/cluster/agent/commands";
 import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
@@ -17,18 +12,33 @@ import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import type { AetherCluster } from "../aether-cluster.ts";
 import type { BenchHost } from "../agents/bench-host.ts";
 import { Fleet } from "../agents/fleet.ts";
-import { spentOn } from "../agents/meters.ts";
+import { spentOn, step } from "../agents/meters.ts";
 import { Bidder } from "../auctions/bidder.ts";
-import { machineLine } from "../machine.ts";
-import { fixed, whole } from "../markdown.ts";
-import { parseBench } from "../options.ts";
-import { pause, Stage } from "../stage.ts";
+import { withOwnBuild } from "../builds.ts";
+import { pause, type Stage } from "../stage.ts";
 import { median, quantile } from "../statistics.ts";
 import { declarations, declareAll, readRepeatedly, searchLogs, serveSearches, timeCommand } from "./loads.ts";
+import { roles, type FairnessData, type Role, type TrialFigures, type WriteTimes } from "./tables.ts";
 
 const nodes = 100;
 const writeEveryMs = 50;
 const patienceMs = 120_000;
+
+export async function measureFairness(stage: Stage): Promise<FairnessData> {
+  const trials: FairnessData["trials"][number][] = [];
+  for (let round = 1; round <= stage.options.rounds; round++) {
+    for (const role of roles) {
+      for (const { name, program } of withOwnBuild(stage.options.builds)) {
+        const cluster = await stage.aether(program, undefined, true);
+        const trial = new Trial(cluster, await cluster.harness.material("operator", "bench"));
+        const figures = await step(`round ${round}, ${name}, through the ${role}`, trial.run(role)).finally(() => trial.stop());
+        await stage.end(cluster);
+        trials.push({ build: name, role, ...figures });
+      }
+    }
+  }
+  return { trials };
+}
 
 class Trial {
   readonly #fleet: Fleet;
@@ -43,7 +53,7 @@ class Trial {
     });
   }
 
-  async run(role: string): Promise<void> {
+  async run(role: Role): Promise<TrialFigures> {
     const fleet = this.#fleet;
     await fleet.add(nodes);
     const leader = await fleet.leader();
@@ -56,20 +66,24 @@ class Trial {
     const second = await this.#placeSingleton("second", fleet.hosts.slice(3, 5));
     await killAfterHeartbeat(first);
     const quietFailover = this.#timeFailover("first", first);
-    // The burst begins when the first failover ends, and the second one is due a few seconds later.
-    await pause(beatMs / 2);
-    await killAfterHeartbeat(second);
-    const busyFailover = this.#timeFailover("second", second);
-    const quietMs = await quietFailover;
-    await writeDuring(other.client, this.#burst(busy.client));
-    const busyMs = await busyFailover;
-    console.log(`  failover: ${whole(quietMs)} ms quiet, ${whole(busyMs)} ms in the burst: ${fixed(busyMs / quietMs, 2)} times`);
+    const busyFailover = async (): Promise<number> => {
+      // The burst begins when the first failover ends, and the second one is due a few seconds later.
+      await pause(beatMs / 2);
+      await killAfterHeartbeat(second);
+      return this.#timeFailover("second", second);
+    };
+    const [quietFailoverMs, busyFailoverMs, burst] = await Promise.all([
+      quietFailover,
+      busyFailover(),
+      quietFailover.then(() => writeDuring(other.client, this.#burst(busy.client))),
+    ]);
 
     const list = () => fleet.read(place, "/v1/workloads");
-    await writeDuring(other.client, readRepeatedly("lists", list));
+    const lists = await writeDuring(other.client, readRepeatedly(list));
     const search = () => searchLogs(address, busy.tls, fleet.hosts[0]!.name);
-    await writeDuring(other.client, readRepeatedly("log searches", search));
-    console.log(`  elections: ${(await fleet.leader()).term - leader.term}`);
+    const searches = await writeDuring(other.client, readRepeatedly(search));
+    const elections = (await fleet.leader()).term - leader.term;
+    return { burst, lists, searches, quietFailoverMs, busyFailoverMs, elections };
   }
 
   stop(): void {
@@ -86,14 +100,14 @@ class Trial {
     return { client, tls };
   }
 
-  async #burst(client: StreamClient): Promise<string> {
+  async #burst(client: StreamClient) {
     const wanted = this.#placedOn.size + declarations;
     const { result, ms, cpuMs } = await spentOn(this.#fleet.cluster.pids, async () => {
       const declared = await declareAll(client);
       await eventually("all are placed", patienceMs, () => this.#placedOn.size === wanted || undefined);
       return declared;
     });
-    return `${result}, all placed after ${whole(ms)} ms and ${whole(cpuMs)} ms of the members' CPU`;
+    return { declaredMs: result, placedMs: ms, cpuMs };
   }
 
   /** It has a pool of two nodes to itself, so that the burst's auctions do not wait for a dead node's bid. Resolves with its node. */
@@ -123,39 +137,16 @@ async function killAfterHeartbeat(host: BenchHost): Promise<void> {
   host.stop();
 }
 
-async function writeDuring(client: StreamClient, load: Promise<string>): Promise<void> {
+async function writeDuring<A>(client: StreamClient, load: Promise<A>): Promise<A & WriteTimes> {
   const writes: Promise<number>[] = [];
   // A write does not wait for the one before it, or a long delay would count only once.
-  const write = () => writes.push(timeCommand(client, { type: "SetSetting", id: "probe", value: performance.now() }));
-  const timer = setInterval(write, writeEveryMs);
+  const timer = setInterval(() => {
+    const write = timeCommand(client, { type: "SetSetting", id: "probe", value: performance.now() });
+    // Its failure is thrown below. Until then it must not end this program, whose members would outlive it.
+    write.catch(() => undefined);
+    writes.push(write);
+  }, writeEveryMs);
   const done = await load.finally(() => clearInterval(timer));
   const times = await Promise.all(writes);
-  console.log(`  ${done}; other writes: median ${whole(median(times))} ms, p99 ${whole(quantile(times, 0.99))} ms`);
-}
-
-const ownProgram = join(import.meta.dirname, "../../packages/node/dist/aetherd.js");
-const parsed = parseBench(process.argv.slice(2), { program: ownProgram, results: "", scratch: "" });
-if (!parsed.ok) throw new Error(parsed.why);
-const roles = ["follower", "leader"];
-const namedRoles = parsed.request.parts.filter((word) => roles.includes(word));
-const stage = new Stage({ ...parsed.request.options, etcd: false });
-const exitWith = (code: number): void => void stage.dispose().finally(() => process.exit(code));
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => exitWith(130));
-// A write or a failover can fail while nothing awaits it, and the members must not outlive this program.
-process.on("unhandledRejection", (error) => {
-  console.error(error);
-  exitWith(1);
-});
-console.log(machineLine());
-for (const role of namedRoles.length > 0 ? namedRoles : roles) {
-  for (const { name, program } of stage.options.builds) {
-    try {
-      console.log(`${name}, through the ${role}:`);
-      const cluster = await stage.aether(program, undefined, true);
-      const trial = new Trial(cluster, await cluster.harness.material("operator", "bench"));
-      await trial.run(role).finally(() => trial.stop());
-    } finally {
-      await stage.dispose();
-    }
-  }
+  return { ...done, medianMs: median(times), p99Ms: quantile(times, 0.99) };
 }

@@ -1,13 +1,11 @@
-/** Aether as `npm start` makes it, with or without entrances, by the command that npm links. */
+/** Aether as `npm start` makes it, with or without entrances, by the command that npm links. `root` is a built checkout. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { output, type Job, type Side } from "./side.ts";
 
-const root = join(import.meta.dirname, "../..");
-
-export function aetherSide(folder: string, hasEntrances: boolean): Side {
+export function aetherSide(folder: string, root: string, hasEntrances: boolean): Side {
   const env = { PATH: process.env["PATH"], HOME: folder, AETHER_DNS_UPSTREAM: "none" };
-  const launcher = installCommand(join(folder, "installed"));
+  const launcher = installCommand(root, join(folder, "installed"));
   const aether = (...args: string[]): Promise<string> => output(launcher, args, env);
   const write = (into: string, { name, replicas, script }: Job): string => {
     const file = join(into, `${name}.toml`);
@@ -39,7 +37,7 @@ export function aetherSide(folder: string, hasEntrances: boolean): Side {
 }
 
 /** In a checkout the command also compares its bundle with the sources and loads source maps, which an installed one does not. */
-function installCommand(folder: string): string {
+function installCommand(root: string, folder: string): string {
   for (const name of ["bin", "package.json"]) cpSync(join(root, "packages/cli", name), join(folder, name), { recursive: true });
   symlinkSync(join(root, "packages/cli/dist"), join(folder, "dist"));
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));

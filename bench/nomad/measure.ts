@@ -11,7 +11,7 @@ import type { DayFigures, IdleFigures, NomadData, SeparateFigures, SideFigures, 
 
 const home = join(homedir(), ".cache/aether-nomad");
 const programOf = (name: string): string => join(home, "bin", name);
-const nomad = programOf("nomad");
+export const nomad = programOf("nomad");
 const companions = ["Consul", "Vault", "Traefik"];
 
 /** Without the Node.js of this checkout: the command is started by the machine's own, as after `npm install`. */
@@ -38,7 +38,7 @@ export async function measureNomad({ options }: Stage): Promise<NomadData> {
   };
 }
 
-const versionOf = async (program: string, word: string): Promise<string> =>
+export const versionOf = async (program: string, word: string): Promise<string> =>
   /\d[\d.]+/.exec(await output(program, [word], env))![0];
 
 /** Both sides at once: they share no program, and together they leave the cores almost idle. */
@@ -53,7 +53,7 @@ export async function measureWhole(length: "quick" | "full"): Promise<WholeFigur
 }
 
 /** The end of the PID namespace ends all that the story has started. Its init is a shell, because that reaps orphans. */
-async function runStory<Figures>(story: Story, args: readonly string[]): Promise<Figures> {
+export async function runStory<Figures>(story: Story, args: readonly string[]): Promise<Figures> {
   const folder = mkdtempSync(join(tmpdir(), "aether-bench-"));
   const namespaces = ["--net", "--pid", "--fork", "--mount-proc", "--kill-child"];
   const program = [process.execPath, join(import.meta.dirname, "story.ts"), story, folder, ...args];

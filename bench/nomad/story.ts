@@ -1,8 +1,9 @@
-/** One story on one side, inside namespaces of its own: `story.ts STORY FOLDER quick|full [NOMAD]`. Prints its figures as JSON. */
+/** One story on one side, inside namespaces of its own: `story.ts STORY FOLDER quick|full [NOMAD|AETHERD]`. Prints its figures as JSON. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { builtDaemon, checkoutOf } from "../builds.ts";
 import { aetherSide } from "./aether-side.ts";
 import { nomadSide } from "./nomad-side.ts";
 import { cpuMs, killNode, proportionalMiB, until } from "./processes.ts";
@@ -10,10 +11,10 @@ import { nodeNames, type Job, type Side } from "./side.ts";
 import { stackSide } from "./stack-side.ts";
 import type { DayFigures, IdleFigures, SeparateFigures } from "./tables.ts";
 
-const stories = { day, separate, whole: idle };
+const stories = { day, separate, starts, whole: idle };
 export type Story = keyof typeof stories;
 
-const [story, folder, length, nomad] = process.argv.slice(2) as [Story, string, "quick" | "full", string?];
+const [story, folder, length, program = builtDaemon] = process.argv.slice(2) as [Story, string, "quick" | "full", string?];
 const side = chooseSide();
 /** V8 and Go both give memory back in the first two minutes, by collections that are no cost of idling. */
 const settleMs = length === "quick" ? 5_000 : 130_000;
@@ -21,8 +22,8 @@ const idleMs = length === "quick" ? 5_000 : 30_000;
 const loadedMs = 10_000;
 
 function chooseSide(): Side {
-  if (nomad === undefined) return aetherSide(folder, story === "whole");
-  return story === "whole" ? stackSide(folder, nomad) : nomadSide(folder, nomad);
+  if (basename(program) !== "nomad") return aetherSide(folder, checkoutOf(program), story === "whole");
+  return story === "whole" ? stackSide(folder, program) : nomadSide(folder, program);
 }
 
 /** Each process says that it runs, and where, with a line in the file of its `mark`. */
@@ -83,6 +84,11 @@ async function day(): Promise<DayFigures> {
   if (lost === 0) throw new Error(`nothing runs on ${victim}`);
   const deathMs = await msUntil("many", 100 + lost, () => killNode(victim));
   return { idlePercent, idleMiB, runMs, listMs, replicasMs, loadedMiB, updateMs, deathMs };
+}
+
+async function starts(): Promise<readonly number[]> {
+  await sleep(3_000);
+  return rounds(7, (round) => submitted(jobOf(`single-${round}`, 1)));
 }
 
 async function separate(): Promise<SeparateFigures> {
