@@ -34,3 +34,15 @@ it.each(Object.entries(holds))("a guest that %s loses its traffic, and is restar
   await pass(6_000);
   expect(node.report()?.phase).toBe("restarting");
 });
+
+it("the time that an engine takes to start a program does not lengthen the pauses between its first checks", async () => {
+  const node = new Node();
+  node.launch = () => new Promise((resolve) => setTimeout(resolve, 4_000));
+  node.health = () => Promise.reject(new Error("nothing listens"));
+  await node.show({ "placement/a": assignmentOf({ health: { ...health, graceMs: 60_000 } }) });
+  await pass(4_200);
+  expect(node.report()).toMatchObject({ phase: "running", health: "unknown" });
+  node.health = works;
+  await pass(100);
+  expect(node.report()?.health).toBe("healthy");
+});

@@ -8,7 +8,7 @@ import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord, WorkPorts } from "./ports.ts";
 import { reasonOf } from "./record.ts";
 
-/** Until the first success, the pause between checks is a quarter of the run's age, within these. */
+/** Until the first success, the pause between checks is a quarter of the time for which the run has been checked, within these. */
 const eagerMs = { min: 25, max: 1_000 };
 /** Failures in the first part of a run are not reported: most programs start within this time. */
 const quietMs = 10_000;
@@ -79,6 +79,8 @@ function repeatCheck(
   onResult: (status: CheckStatus, fault: string | null, isFatal: boolean) => void,
 ): () => void {
   let status: CheckStatus = { health, message: "" };
+  // `startAt` is before the engine's own work, which can take seconds, and says nothing of how slow the program is.
+  const watchedSince = clock.now();
   let failuresInRow = 0;
   let excused = 0;
   // While the health is unknown, checks come faster than the interval. They must not use up the allowed failures, so a failure counts only
@@ -123,7 +125,7 @@ function repeatCheck(
       if (fault === null) failuresInRow = 0;
       status = fault === null ? passed : afterFailure(fault, now);
       if (fault === null || isExcused) excused = failuresInRow;
-      const eager = Math.min(intervalMs, eagerMs.max, Math.max(eagerMs.min, Math.floor((now - startAt) / 4)));
+      const eager = Math.min(intervalMs, eagerMs.max, Math.max(eagerMs.min, Math.floor((now - watchedSince) / 4)));
       cancel = clock.after(status.health === "unknown" ? eager : intervalMs, check);
       onResult(status, fault, failuresInRow - excused >= failures);
     };
