@@ -142,6 +142,19 @@ describe("an instance that is to stop", () => {
     await expect((await leaving(another, rowOf(80, { drainMs: 300 }))).drained).resolves.toBeUndefined();
     await expect((await leaving({})).drained).resolves.toBeUndefined();
   });
+
+  it("waits until it is unlisted, also if it is the last", async () => {
+    const directory = new Directory(() => undefined);
+    const task = taskOf();
+    directory.take({ whole: true, things: { [`endpoint/${task.id}`]: endpointRow(1) }, removed: [] });
+    let polls = 0;
+    const isOver = (): boolean => {
+      if (++polls === 3) directory.take({ whole: true, things: {}, removed: [] });
+      return false;
+    };
+    await drain(task, { rows: () => [rowOf(1)], directory, cgroups: [], isOver });
+    expect(polls).toBe(3);
+  });
 });
 
 it("a service's name wins over the node's hosts file, whose other names stay", () => {

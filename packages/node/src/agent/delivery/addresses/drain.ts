@@ -14,9 +14,10 @@ import type { Processes } from "./socket-owners.ts";
 /**
  * `look`: between two polls. `unlist`: the longest wait for the leader to remove the endpoint. `quiet`: how long the instance must be without
  * connections after that. Other nodes learn of the removal when this one does, but a busy one may take seconds to change its rules.
+ * `alone`: between two polls of a service's last instance, which read only the directory.
  * `besidePeer`: how long connections count that may be a peer's. `reread`: the longest pause between two searches for the peers' connections.
  */
-const timesMs = { look: 200, unlist: 5_000, quiet: 3_000, besidePeer: 5_000, reread: 30_000 };
+const timesMs = { look: 200, alone: 10, unlist: 5_000, quiet: 3_000, besidePeer: 5_000, reread: 30_000 };
 
 interface DrainContext extends Processes {
   /** The lasting addresses that may lead to the task. */
@@ -39,16 +40,24 @@ export async function drain(task: Task, { rows, directory, isOver, ...processes 
     for (const other of listOthers()) peers.set(other.id, other);
     return [...peers.values()];
   };
+  const isListed = (): boolean =>
+    directory.things.has(endpointsInView.key(task.id)) && performance.now() - began < timesMs.unlist;
+  const mayWait = (): boolean => performance.now() < until && !isOver();
+  // The last instance waits only until it is unlisted, so its connections are not read.
+  while (listOthers().length === 0) {
+    if (!isListed() || !mayWait()) return;
+    await sleep(timesMs.alone);
+  }
   let inner = await readInnerTraffic(task, processes, listPeers());
   let rereadAt = began;
-  let usedAt = began;
+  let usedAt = performance.now();
   let known = new Set<string>();
-  for (; performance.now() < until && !isOver(); await sleep(timesMs.look)) {
-    const isListed = directory.things.has(endpointsInView.key(task.id)) && performance.now() - began < timesMs.unlist;
-    if (!isListed && listOthers().length === 0) return;
+  for (; mayWait(); await sleep(timesMs.look)) {
+    const wasListed = isListed();
+    if (!wasListed && listOthers().length === 0) return;
     const clients = await listClients(task, processes, inner);
     const waitedMs = performance.now() - began;
-    if (isListed || clients.some((client) => showsUse(task, client, known.has(client.peer), waitedMs)))
+    if (wasListed || clients.some((client) => showsUse(task, client, known.has(client.peer), waitedMs)))
       usedAt = performance.now();
     else if (performance.now() - usedAt >= timesMs.quiet) return;
     // A peer may start or connect again at any time. The search reads every process, so the pauses between searches double.
