@@ -31,7 +31,7 @@ import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { listBackupWarnings, listFitWarnings, listWaiting } from "../../workloads/workload/fit-warnings.ts";
-import { checkLocalArtifact, pinnedSpec, readClusterFacts } from "../../workloads/workload/pin.ts";
+import { checkLocalArtifact, pinnedSpec, readClusterFacts, type Pins } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
@@ -69,7 +69,8 @@ export const run: Run = async (call, shell) => {
         : (earlyWarnings ?? warn(shell, fileWarnings(fitted)));
     // What would be refused is refused before anything is uploaded.
     const copy = await fitCopyFields(connection.api, copyFields);
-    const unanswered = { ...(await buildRequest(fitted, connection, call, shell, true)), ...copy };
+    const requests = prepareRequests(fitted, { connection, call, shell });
+    const unanswered = { ...(await requests.forPlan()), ...copy };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
@@ -83,7 +84,7 @@ export const run: Run = async (call, shell) => {
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
     const preview = buildPreview(fitted, planned);
     const requireAgents = () => checkAgents({ connection, call, shell }, planned);
-    const upload = () => buildRequest(fitted, connection, call, shell, false);
+    const upload = requests.forDeployment;
     // A changed secret restarts its users. So a Compose project's are stored after the last refusal and the uploads, and before missing
     // secrets are warned of.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
@@ -158,15 +159,24 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   };
 }
 
+/** Both requests share what has been asked. So each tag costs one question, and what is deployed is what was planned. */
+export function prepareRequests(blueprint: Blueprint, following: Following) {
+  const pins: Pins = new Map();
+  return {
+    forPlan: () => buildRequest(blueprint, following, pins, true),
+    forDeployment: () => buildRequest(blueprint, following, pins, false),
+  };
+}
+
 /**
  * Pins what the blueprint names (artifacts, images, scaling models) to digests. With `dryRun` nothing is uploaded, and the cluster only
  * answers with its plan.
  */
-async function buildRequest(blueprint: Blueprint, connection: Connection, call: Invocation, shell: Shell, dryRun: boolean) {
+async function buildRequest(blueprint: Blueprint, { connection, call, shell }: Following, pins: Pins, dryRun: boolean) {
   const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const pinPart = async (part: Parameters<typeof fitPart>[1]) => {
     const workload = await fitPart(blueprint, part, (name) => readClusterFacts(connection, name));
-    return pinnedSpec(workload, connection, shell, !dryRun);
+    return pinnedSpec(workload, connection, shell, !dryRun, pins);
   };
   const services = [];
   for (const { scaling, ...service } of parsed) {

@@ -17,7 +17,7 @@ import { knowsProcessorsKey, readKnownProcessors, readProcessors } from "../arti
 import { expectCommand, expectRunnable, type OnlyOn, type Processors } from "../artifact/runnable.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { clusterSupports, readFeatureLevel, requireFeatures } from "../../base/context/require-feature-level.ts";
+import { readFeatureLevel, requireFeatures } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { nullIfNotFound, readWorkload } from "../../base/placement/read.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
@@ -100,7 +100,8 @@ export async function pinnedSpec(
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
   const content = toSpec(file, pinned).template;
   const chosen = isChosenHere ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
-  const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), connection.api);
+  const level = () => remembered("level", () => readFeatureLevel(connection.api));
+  const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };
@@ -126,9 +127,8 @@ const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: stri
   processors !== undefined && (await knowsProcessorsKey(api, pool)) ? { ...file, processors } : file;
 
 /** Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
-async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, api: Api): Promise<WorkloadSpec> {
-  const spec = limitsRollouts === true && (await clusterSupports(api, "rollouts")) ? { ...plain, limitsRollouts } : plain;
-  const readLevel = () => readFeatureLevel(api);
+async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, readLevel: () => Promise<number>): Promise<WorkloadSpec> {
+  const spec = limitsRollouts === true && levelSupports(await readLevel(), "rollouts") ? { ...plain, limitsRollouts } : plain;
   return fitSignalToLevel(await fitTagToLevel(spec, readLevel), readLevel);
 }
 
