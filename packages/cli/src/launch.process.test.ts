@@ -77,11 +77,11 @@ describe("the command as npm installs it", () => {
   });
 
   // One `const { Struct } = Schema` anywhere keeps the bundler from dropping the unused parts of Schema.
-  it("loads neither the scheduler's rules nor all of Schema to run a workload", () => {
+  it("loads few files, and neither the scheduler's rules nor all of Schema, to run a workload", () => {
     const file = join(home, "nap.toml");
     writeFileSync(file, 'command = ["sleep", "1"]');
     const { files, bytes } = measureLoadedParts("run", file);
-    expect(files).toBeLessThanOrEqual(125);
+    expect(files).toBeLessThanOrEqual(20);
     expect(bytes).toBeLessThan(1_250_000);
   });
 
