@@ -27,7 +27,7 @@ export async function applyToRelay(
   table: RelayTable | DnsProxyTable,
   name = "the relay",
 ): Promise<readonly string[]> {
-  folder.write(tableFile, JSON.stringify(table));
+  folder.update(tableFile, JSON.stringify(table));
   if (!folder.runs("proxy")) {
     await folder.end("proxy", 0);
     spawnGuarded(folder, { policy: "restart" }, command);

@@ -50,6 +50,11 @@ export class ProxyFolder {
     writeAtomicallySync(this.pathOf(name), text, { draft: join(makeRunFolder(this.#place), "draft"), mode: 0o600 });
   }
 
+  /** For a file that the agent repairs every few seconds. It is written only if it has changed or was lost. */
+  update(name: string, text: string): void {
+    if (this.read(name) !== text) this.write(name, text);
+  }
+
   /** Runs a script of `sh` in a session of its own. Nothing of the group may run yet. */
   spawn(group: GroupName, script: string, args: readonly string[]): void {
     const { cgroups, shimCgroup } = confine(this.dataDir, "entrance.guard", null);

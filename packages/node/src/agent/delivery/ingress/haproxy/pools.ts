@@ -79,7 +79,7 @@ export class Pools {
       hashes: frame.hashes,
       uid: frame.uid,
     };
-    this.#folder.write("pools.json", JSON.stringify(stored));
+    this.#folder.update("pools.json", JSON.stringify(stored));
   }
 }
 
