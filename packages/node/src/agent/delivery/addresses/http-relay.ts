@@ -19,6 +19,8 @@ import { httpRelayFolder } from "./kernel.ts";
 import type { Forward } from "./table.ts";
 
 const listenerFile = "listener.json";
+/** The ids of the routings that this HAProxy has. */
+const routingsFile = "routings.json";
 const startMs = 5_000;
 const retryMs = 60_000;
 /** Among the relay's own ports. */
@@ -31,7 +33,6 @@ export class HttpRelay {
   readonly #folder: ProxyFolder;
   readonly #warn: (why: string) => void;
   #haproxy: Haproxy | undefined;
-  #routings: readonly string[] = [];
   #retryAt = 0;
 
   constructor(dataDir: string, warn: (why: string) => void) {
@@ -41,8 +42,8 @@ export class HttpRelay {
 
   /** Resolves with where HAProxy serves the HTTP ones of these forwards, or undefined if it does not. Never rejects. */
   async apply(host: string, forwards: readonly Forward[]): Promise<HostPort | undefined> {
-    const routings = buildRoutings(forwards);
     const isRunning = this.#folder.runs("proxy");
+    const routings = buildRoutings(forwards, isRunning ? this.#readRoutings() : []);
     if (!isRunning && (Object.keys(routings).length === 0 || performance.now() < this.#retryAt)) return undefined;
     try {
       const stored = isRunning ? (JSON.parse(this.#folder.read(listenerFile)) as HostPort) : undefined;
@@ -52,7 +53,7 @@ export class HttpRelay {
       const table = tableOf(listener, routings);
       // The second attempt begins by reading what HAProxy has. Unlike a restart it costs no connection.
       await haproxy.apply(table).catch(() => haproxy.apply(table));
-      this.#routings = Object.keys(routings);
+      this.#folder.update(routingsFile, JSON.stringify(Object.keys(routings)));
       // This deletes the servers that have nothing open any more.
       await haproxy.draining().catch(() => undefined);
       return listener;
@@ -66,9 +67,11 @@ export class HttpRelay {
 
   async traffic(service: string): Promise<readonly SideReading[]> {
     if (this.#haproxy === undefined || !this.#folder.runs("proxy")) return [];
-    const readings = await this.#haproxy.traffic(this.#routings.filter((routing) => routing.startsWith(`${service}/`)));
+    const readings = await this.#haproxy.traffic(this.#readRoutings().filter((routing) => routing.startsWith(`${service}/`)));
     return readings.map((reading) => ({ ...reading, routing: service }));
   }
+
+  #readRoutings = (): readonly string[] => JSON.parse(this.#folder.read(routingsFile) || "[]") as string[];
 
   #openDriver = (): Haproxy => new Haproxy(this.#folder, { render: renderRelayConfiguration, uid: proxyUids.agent });
 
@@ -99,12 +102,17 @@ const tableOf = ({ host, port }: HostPort, routings: ProxyTable["routings"]): Pr
   challenges: {},
 });
 
-/** A route's host is what was dialled: the lasting port by a task on the host, and the relay's port by the router. */
-function buildRoutings(forwards: readonly Forward[]): ProxyTable["routings"] {
+const routingIdOf = ({ service, host, port }: Pick<Forward, "service" | "host" | "port">): string => `${service}/${host}-${port}`;
+
+/**
+ * A route's host is what was dialled: the lasting port by a task on the host, and the relay's port by the router.
+ * A port that a release has changed from HTTP to TCP keeps its routing, because connections that are kept alive still come through HAProxy.
+ */
+function buildRoutings(forwards: readonly Forward[], carried: readonly string[]): ProxyTable["routings"] {
   const entries = forwards
-    .filter(({ protocol }) => protocol === "http")
+    .filter((forward) => forward.protocol === "http" || (forward.protocol === "tcp" && carried.includes(routingIdOf(forward))))
     .map(({ service, host, port, relayPort, sides }): readonly [string, ProxyRouting] => [
-      `${service}/${host}-${port}`,
+      routingIdOf({ service, host, port }),
       {
         tenant: null,
         routes: [port, relayPort].map((dialled) => ({ host: `${host}-${dialled}`, path: "/" })),

@@ -195,6 +195,20 @@ if ((await haproxyObstacle()) === null) {
   assert.ok(httpRelayFolder(dataDir).runs("proxy"), warnings.join());
   assert.equal(await fetchIn("script", lasting), own.agent);
 
+  // Once the port is declared as TCP, the kernel carries new connections. One that is kept alive goes on through HAProxy.
+  const request = "GET / HTTP/1.1\r\nHost: api\r\n\r\n";
+  const client = `const socket = net.connect(8080, "${lasting}"); socket.write(${JSON.stringify(request)});
+    process.stdin.pipe(socket).pipe(process.stdout);`;
+  const keptAlive = await start("front", "-e", client);
+  const asTcp = { ...rows["service-address/api"], ports: [{ ...ports[0], protocol: "tcp" }, ...ports.slice(1)] };
+  agent.names.take({ whole: false, things: { "service-address/api": asTcp }, removed: [] });
+  await agent.names.check();
+  assert.equal(await fetchIn("front", lasting), front.address);
+  keptAlive.stdin.write(request);
+  const [answer] = await once(keptAlive.stdout, "data");
+  keptAlive.kill();
+  assert.match(String(answer), /^HTTP\/1.1 200 /);
+
   // Shares count for each request of a connection that is kept alive.
   const sides = ["api", "next"].map((workload) => ({ workload, weight: 5_000 }));
   const split = {
