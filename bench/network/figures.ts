@@ -3,6 +3,7 @@ export const paths = {
   router: "two instances on one node",
   proxyByHand: "the veth, with HAProxy by hand",
   lasting: "the lasting address of an HTTP service on the same node",
+  lastingByKernel: 'the same with `protocol = "tcp"`',
   wireguard: "WireGuard by hand",
   wireguardSmall: "the same with the instances' MTU",
   tunnel: "two instances on two nodes",

@@ -10,7 +10,7 @@ import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/test
 import { BenchNode } from "./bench-node.ts";
 import { handNamespace, handTargets, setUpByHand, sh } from "./by-hand.ts";
 import { paths, type Path, type Rates } from "./figures.ts";
-import { client, serverPlacement, servers, startServer, withInterface, writeServerFiles } from "./web-server.ts";
+import { client, serverPlacement, serverPorts, servers, startServer, withInterface, writeServerFiles } from "./web-server.ts";
 
 const rounds = Number(process.argv[2]);
 const hosts = { near: "192.0.2.1", far: "192.0.2.2" };
@@ -33,11 +33,10 @@ async function startFarNode(near: object): Promise<unknown> {
 
 /** Resolves with the client's namespace, and the lasting address of the service on its own node. */
 async function startClient(node: BenchNode): Promise<{ readonly namespace: string; readonly lasting: string }> {
-  const ports = [{ name: "web", protocol: "http", port: 80 }];
   for (const [name, address] of Object.entries(servers)) {
-    const endpoint = { node: name, pool: "default", host: address, address, ports, isPrivate: true };
+    const endpoint = { node: name, pool: "default", host: address, address, ports: serverPorts, isPrivate: true };
     node.put({ [`endpoint/${serverPlacement(name)}`]: endpoint });
-    const row = { ports, sides: [{ workload: name, weight: 10_000 }], hasContainers: false, drainMs: 0 };
+    const row = { ports: serverPorts, sides: [{ workload: name, weight: 10_000 }], hasContainers: false, drainMs: 0 };
     node.work.takeBroadcast({ whole: false, things: { [`service-address/${name}`]: row }, removed: [] });
   }
   const template = { ...withInterface, command: ["sh", "-c", "echo; exec sleep 600"], uses: client.uses };
@@ -68,7 +67,8 @@ if (!(await waitUntil(() => node.work.network.pathTo(servers.far) === "open", 30
 const { namespace, lasting } = await startClient(node);
 if (hasHaproxy && !httpRelayFolder("/var/lib/near").runs("proxy")) throw new Error("HAProxy does not carry the lasting address");
 
-const targets = { ...handTargets, router: servers.near, tunnel: servers.far, lasting };
+const lastingByKernel = `${lasting}:${serverPorts[1].port}`;
+const targets = { ...handTargets, router: servers.near, tunnel: servers.far, lasting, lastingByKernel };
 const measured = (Object.keys(paths) as Path[]).filter((path) => hasHaproxy || path !== "proxyByHand");
 const loads: Record<keyof Rates["loads"], Partial<Record<Path, number[]>>> = { small: {}, large: {} };
 for (const load of ["small", "large"] as const)

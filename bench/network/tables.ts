@@ -8,6 +8,7 @@ const comparisons = [
   { what: "across nodes, % of WireGuard by hand", path: "tunnel", base: "wireguard" },
   { what: "on one node, % of a plain veth", path: "router", base: "veth" },
   { what: "an HTTP service's lasting address, % of a direct connection", path: "lasting", base: "router" },
+  { what: 'the same with `protocol = "tcp"`', path: "lastingByKernel", base: "router" },
 ] as const;
 const loadNames = { small: "requests a second", large: "throughput" } as const;
 const counts = [
@@ -34,7 +35,8 @@ function listStarts({ starts }: NetworkData) {
 }
 
 function listHeadlines(data: NetworkData): readonly Headline[] {
-  const ofRates = comparisons.flatMap(({ what, path, base }) =>
+  const measured = comparisons.filter(({ path }) => path in data.loads.small);
+  const ofRates = measured.flatMap(({ what, path, base }) =>
     (["small", "large"] as const).map((load) => headline(`${what}: ${loadNames[load]}`, percentOf(data.loads[load], path, base))),
   );
   // An interface in the router can be ready sooner than one on the engine's bridge. The network then adds nothing.

@@ -6,9 +6,15 @@ import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/test
 import type { BenchNode, Things } from "./bench-node.ts";
 
 const folder = "/var/lib/www";
+/** nginx serves the same at both ports. The relay carries the first, and the kernel the second. */
+export const serverPorts = [
+  { name: "web", protocol: "http", port: 80 },
+  { name: "direct", protocol: "tcp", port: 8_080 },
+] as const;
+const listeners = serverPorts.map(({ port }) => `listen ${port};`).join(" ");
 const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path .;`).join(" ");
 const configuration = `daemon off; master_process off; pid /dev/null; events {}
-  http { access_log off; keepalive_requests 1000000; ${temporary} server { listen 80; root .; } }`;
+  http { access_log off; keepalive_requests 1000000; ${temporary} server { ${listeners} root .; } }`;
 
 export const serverScript = `echo; exec nginx -e stderr -p ${folder} -c nginx.conf`;
 export const withInterface = { ownNetwork: true, resources: { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 } } as const;
@@ -40,7 +46,7 @@ export const addressThings: Things = {
 };
 
 export async function startServer(node: BenchNode): Promise<void> {
-  const ports = [{ name: "web", protocol: "http", to: 80 }] as const;
+  const ports = serverPorts.map(({ name, protocol, port }) => ({ name, protocol, to: port }));
   const assignment = assignmentOf({ ...withInterface, command: ["sh", "-c", serverScript], ports }, { workload: node.name });
   await node.start({ [serverPlacement(node.name)]: assignment }, addressThings);
 }
