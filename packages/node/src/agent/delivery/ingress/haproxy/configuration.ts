@@ -21,7 +21,7 @@ import { connectionGateRules, errorBody, errorTypeRule, hashScript, hashScriptFi
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
 import { backupPrefix, http2Lane, isRequestLane, lanesOf, mapNames, type Server } from "./layout.ts";
 import { cfg } from "./template.ts";
-import { connectionRules, forwardingRules, optionRules } from "./visitor-rules.ts";
+import { connectionRules, forwardingRules, optionRules, visitorRules, visitorScope } from "./visitor-rules.ts";
 
 /** What only a reload can change. */
 export interface Frame {
@@ -40,7 +40,7 @@ export interface Frame {
   readonly uid?: number | undefined;
 }
 
-/** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket + `txn.group`. */
+/** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket + the visitor's `group`. */
 export const bucketsPerPool = 32;
 /** HAProxy tracks only three keys for a request, and all are taken. So a route's tag, if it has one, is appended to these keys. */
 const byRoute = "concat(~,txn.route)";
@@ -93,6 +93,7 @@ export function rulesDigest(settings: EntranceSettings): string {
 
 export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
   const limits = limitsOf(settings);
+  const group = `${visitorScope(settings)}.group`;
   const configuration = cfg`
     ${globalAndDefaults(limits, frame)}
 
@@ -100,18 +101,19 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
       ${bindLines(settings, frame, settings.httpPort)}
       ${bindLines(settings, frame, settings.httpsPort, " ssl crt-list certificates.list strict-sni alpn h2,http/1.1")}
       ${connectionRules(settings)}
-      tcp-request session set-var(sess.client) src,regsub(^::ffff:,)
+
+      ${visitorRules(settings)}
 
       ${requestRules(settings, limits, frame)}
 
-      ${answerRules(limits, frame)}
+      ${answerRules(limits, frame, group)}
 
       ${backendRules(frame)}
       default_backend unrouted
 
     ${frame.tcpPorts.length > 0 && tcpFrontend(settings, frame)}
 
-    ${backends(frame, servers, clientRules)}
+    ${backends(frame, servers, (pool) => clientRules(pool, group))}
 
     backend failures from http
       stick-table type string len ${2 * (requestCharsMax + 8)} size 512 expire ${rememberedMs} store conn_cnt
@@ -151,7 +153,7 @@ export function renderRelayConfiguration(settings: EntranceSettings, frame: Fram
       http-request set-var(txn.bucket) rand(${wholeWeight})
       ${splitRules("http-request", "allow")}
 
-      ${countingRules}
+      ${countingRules()}
 
       use_backend t%[var(txn.pool)] unless { var(txn.began) -m found }
       ${backendRules(frame)}
@@ -296,7 +298,7 @@ function splitRules(rule: string, done: string): string {
   `;
 }
 
-const answerRules = (limits: Limits, { http2 }: Frame): string => cfg`
+const answerRules = (limits: Limits, { http2 }: Frame, group: string): string => cfg`
   acl large_answer res.hdrs,length gt ${limits.headerBytes}
   acl large_answer res.fhdr_cnt() gt ${headerLinesMax}
   http-response deny status 502 ${errorBody(limitAnswers(limits).largeAnswer)} if large_answer
@@ -306,28 +308,29 @@ const answerRules = (limits: Limits, { http2 }: Frame): string => cfg`
   http-error status 504 ${errorBody(limitAnswers(limits).lateAnswer)}
   ${errorTypeRule}
 
-  ${countingRules}
+  ${countingRules(group)}
+  ${http2 !== undefined && grpcHeaderRule}
+  http-response allow if { status lt 500 }
   # http_fail_cnt has every failure but 501 and 505, also those that HAProxy answers itself.
   http-response sc-inc-gpc0(2) if { status 501 505 }
-  http-response sc-inc-gpc1(2) if { status ge 500 }
-  http-response track-sc1 var(txn.request),bytes(0,${requestCharsMax + 8}),hex table failures if { status ge 500 }
-  ${http2 !== undefined && grpcHeaderRule}
+  http-response sc-inc-gpc1(2)
+  http-response track-sc1 var(txn.request),bytes(0,${requestCharsMax + 8}),hex table failures
 
   http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }
   http-after-response set-header connection close if { var(${reloadingVariable}) -m found } !{ status 101 }
 `;
 
-const countingRules = cfg`
+/** `group`: the variable with the group of the visitor. The relay has no groups. */
+const countingRules = (group?: string): string => cfg`
   # Count the answer in the latency histogram of its pool.
-  http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})
-  http-response set-var(txn.key) var(txn.key),add(txn.group)
+  http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})${group !== undefined && `,add(${group})`}
   http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key),${byRoute} table latency
   http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }
 `;
 
 /** Only a backend knows both the pool and the path that the instance gets. */
-const clientRules = (pool: number): string => cfg`
-  http-request track-sc2 var(txn.group),add(${pool * bucketsPerPool + begunBucket}),${byRoute} table latency
+const clientRules = (pool: number, group: string): string => cfg`
+  http-request track-sc2 var(${group}),add(${pool * bucketsPerPool + begunBucket}),${byRoute} table latency
   http-request set-var-fmt(txn.request) "${pool} %[method] %[var(txn.authority)] %[pathq]"
 `;
 

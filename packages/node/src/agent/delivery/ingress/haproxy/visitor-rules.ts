@@ -5,7 +5,7 @@ import { forwardedPatterns, hopsMax, redirectStatus, schemeHeaders } from "../fo
 import { requestGateRules } from "./gate-rules.ts";
 import { cfg } from "./template.ts";
 
-/** Each group of clients has its own keys in the stick table `latency`. `txn.group` is the first of them. */
+/** Each group of clients has its own keys in the stick table `latency`. The variable `group` is the first of them. */
 export const keysPerGroup = 2 ** 24;
 
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
@@ -26,49 +26,70 @@ export function connectionRules({ trustedProxies = [], proxyProtocol }: Entrance
   `;
 }
 
-/** Writes the forwarding headers from `sess.client`. Sets `txn.proto`, and `txn.authority` to the header Host unless that is malformed. */
-export function forwardingRules({ trustedProxies }: EntranceSettings): string {
-  const hasProxies = trustedProxies !== undefined && trustedProxies.length > 0;
-  return cfg`
-    # Find out who the visitor is, and what the visitor has asked for.
-    http-request set-var(txn.authority) req.fhdr(host) if ${fits("req.fhdr(host)", forwardedPatterns.host)}
-    acl trusted var(sess.trusted) -m found
-    http-request set-var(txn.client) var(sess.client)
-    http-request set-var(txn.proto) ssl_fc,iif(https,http)
-    http-request set-var(txn.host) var(txn.authority)
-    ${hasProxies && trustedProxyRules(trustedProxies)}
-    http-request set-var(txn.group) var(txn.client),${toGroup}
-    http-request set-var(txn.port) var(txn.proto),length,sub(4),iif(443,80)
-    http-request set-var(txn.port) var(txn.host),field(-1,:) if { var(txn.host) -m reg ':[0-9]+$' }
-    ${hasProxies && trustHeader("port")}
+const hasProxies = ({ trustedProxies = [] }: EntranceSettings): boolean => trustedProxies.length > 0;
 
-    # Write the forwarding headers.
-    ${trustedProxies !== undefined && "http-request del-header x-forwarded-for unless trusted"}
-    http-request set-var(txn.chain) '${chainInOneLine}' if { req.fhdr(x-forwarded-for) -m found }
-    http-request set-header x-forwarded-for %[var(txn.chain)]%[var(sess.client)]
-    ${schemeHeaders.map((name) => `http-request del-header ${name} unless trusted`)}
-    http-request del-header x-forwarded-host
-    http-request del-header x-forwarded-prefix
-    http-request set-header x-forwarded-proto %[var(txn.proto)]
-    http-request set-header x-forwarded-port %[var(txn.port)]
-    http-request set-header x-real-ip %[var(txn.client)]
-    http-request add-header x-forwarded-host %[var(txn.host)] if ${has("host")}
-    ${hasProxies && `http-request add-header x-forwarded-prefix %[var(txn.prefix)] if ${has("prefix")}`}
-    http-request set-var-fmt(txn.client) '"[%[var(txn.client)]]"' if { var(txn.client) -m sub : }
-    http-request set-var-fmt(txn.host) ';host="%[var(txn.host)]"' if ${has("host")}
-    http-request set-header forwarded for=%[var(txn.client)]%[var(txn.host)];proto=%[var(txn.proto)]
+/** A trusted proxy's connection carries the requests of many visitors. Any other has one visitor, who is worked out only once. */
+export const visitorScope = (settings: EntranceSettings): "txn" | "sess" => (hasProxies(settings) ? "txn" : "sess");
+
+/**
+ * Sets `sess.peer` to the address of the connection, and these variables in {@link visitorScope}: `client`, the visitor's address;
+ * `quoted`, that address as the header Forwarded has it; `proto`; and `group`.
+ */
+export function visitorRules(settings: EntranceSettings): string {
+  const scope = visitorScope(settings);
+  const rule = scope === "txn" ? "http-request" : "tcp-request session";
+  return cfg`
+    # Find out who the visitor is.
+    tcp-request session set-var(sess.peer) src,regsub(^::ffff:,)
+    ${rule} set-var(${scope}.client) var(sess.peer)
+    ${rule} set-var(${scope}.proto) ssl_fc,iif(https,http)
+    ${hasProxies(settings) && trustedProxyRules(settings)}
+    ${rule} set-var(${scope}.group) var(${scope}.client),${toGroup}
+    ${rule} set-var(${scope}.quoted) var(${scope}.client)
+    ${rule} set-var-fmt(${scope}.quoted) '"[%[var(${scope}.client)]]"' if { var(${scope}.client) -m sub : }
   `;
 }
 
-const trustedProxyRules = (networks: readonly string[]): string => cfg`
+/** Writes the forwarding headers. Sets `txn.authority` to the header Host unless that is malformed. */
+export function forwardingRules(settings: EntranceSettings): string {
+  const scope = visitorScope(settings);
+  const isProxied = hasProxies(settings);
+  const host = isProxied ? "host" : "authority";
+  const unlessTrusted = isProxied ? " unless trusted" : "";
+  const proto = `%[var(${scope}.proto)]`;
+  return cfg`
+    # Find out what the visitor has asked for.
+    http-request set-var(txn.authority) req.fhdr(host) if ${fits("req.fhdr(host)", forwardedPatterns.host)}
+    ${isProxied && ["http-request set-var(txn.host) var(txn.authority)", trustHeader("host"), trustHeader("prefix")]}
+    http-request set-var(txn.port) var(${scope}.proto),length,sub(4),iif(443,80)
+    http-request set-var(txn.port) var(txn.${host}),field(-1,:) if { var(txn.${host}) -m reg ':[0-9]+$' }
+    ${isProxied && trustHeader("port")}
+
+    # Write the forwarding headers.
+    ${settings.trustedProxies !== undefined && `http-request del-header x-forwarded-for${unlessTrusted}`}
+    http-request set-var(txn.chain) '${chainInOneLine}' if { req.fhdr(x-forwarded-for) -m found }
+    http-request set-header x-forwarded-for %[var(txn.chain)]%[var(sess.peer)]
+    ${schemeHeaders.map((name) => `http-request del-header ${name}${unlessTrusted}`)}
+    http-request del-header x-forwarded-host
+    http-request del-header x-forwarded-prefix
+    http-request set-header x-forwarded-proto ${proto}
+    http-request set-header x-forwarded-port %[var(txn.port)]
+    http-request set-header x-real-ip %[var(${scope}.client)]
+    http-request add-header x-forwarded-host %[var(txn.${host})] if ${has(host)}
+    ${isProxied && `http-request add-header x-forwarded-prefix %[var(txn.prefix)] if ${has("prefix")}`}
+    http-request set-header forwarded 'for=%[var(${scope}.quoted)];host="%[var(txn.${host})]";proto=${proto}' if ${has(host)}
+    http-request set-header forwarded for=%[var(${scope}.quoted)];proto=${proto} unless ${has(host)}
+  `;
+}
+
+const trustedProxyRules = ({ trustedProxies = [] }: EntranceSettings): string => cfg`
   # Go left through X-Forwarded-For while the address is a trusted one. Some balancers add a port.
-  ${networks.map((network) => `acl hop_trusted var(txn.hop) -m ip ${network}`)}
-  http-request set-var(txn.hop) var(sess.client) if trusted
+  acl trusted var(sess.trusted) -m found
+  ${trustedProxies.map((network) => `acl hop_trusted var(txn.hop) -m ip ${network}`)}
+  http-request set-var(txn.hop) var(sess.peer) if trusted
   ${Array.from({ length: hopsMax }, (_, at) => hopRule(at + 1))}
   http-request set-var(txn.client) var(txn.hop) if { var(txn.hop) -m ip 0.0.0.0/0 ::/0 }
   http-request set-var(txn.proto) req.hdr(x-forwarded-proto,1),lower if trusted { req.hdr(x-forwarded-proto,1) -i http https }
-  ${trustHeader("host")}
-  ${trustHeader("prefix")}
 `;
 
 const hopRule = (fromRight: number): string => cfg`
@@ -80,26 +101,29 @@ function trustHeader(name: keyof typeof forwardedPatterns): string {
   return `http-request set-var(txn.${name}) ${value} if trusted ${fits(value, forwardedPatterns[name])}`;
 }
 
+const redirectRule = (scheme: string): string =>
+  `http-request redirect code ${redirectStatus} location ${scheme}://%[var(txn.to)]%[var(txn.suffix)]%[pathq]`;
+
 /** `withOptions` in layout.ts writes the row that these rules take apart. */
-export const optionRules = ({ httpsPort }: EntranceSettings, checksHashes: boolean): string => cfg`
+export const optionRules = (settings: EntranceSettings, checksHashes: boolean): string => cfg`
   # A row with options is HTTPS|HOST|PREFIX|ROW, which a gate may follow.
   http-request set-var(txn.options) var(txn.pool) if { var(txn.pool) -m sub | }
   http-request set-var(txn.pool) var(txn.options),field(4,|)
 
   # Redirect to HTTPS, or to another host.
-  acl insecure var(txn.options),concat(,txn.proto) -m reg ^s.*http$
+  acl insecure var(txn.options),concat(,${visitorScope(settings)}.proto) -m reg ^s.*http$
   http-request set-var(txn.to) var(txn.options),field(2,|),b64dec,concat() if { var(txn.options),field(2,|) -m len gt 1 }
   http-request set-var(txn.moves) bool(1) if insecure || ${has("to")} !{ var(txn.name),strcmp(txn.to) eq 0 }
+  # The request stays here, and the route has no prefix to strip, no plan and no gate.
+  http-request allow if !${has("moves")} { var(txn.options) -m reg '^[^|]+[|][^|]+[|]-[|][0-9]+$' }
   http-request set-var(txn.to) 'var(txn.authority),regsub(":[0-9]+$",)' if ${has("moves")} !${has("to")}
   http-request deny status 400 if ${has("moves")} !${has("to")}
   http-request set-var(txn.suffix) 'var(txn.authority),regsub("^.*?(:[0-9]+)?$","\1")' if ${has("moves")}
   # A visitor who named no port came by port 80, whatever lies between, and will come by 443.
-  http-request unset-var(txn.suffix) if insecure${httpsPort !== 443 && " { var(txn.suffix) -m str :80 }"}
-  http-request set-var(txn.suffix) str(:${httpsPort}) if insecure { var(txn.suffix) -m len gt 0 }
-  http-request set-var(txn.proto) str(https) if insecure
-  http-request redirect code ${redirectStatus} location %[var(txn.proto)]://%[var(txn.to)]%[var(txn.suffix)]%[pathq] if ${has("moves")}
-  # The route has no prefix to strip, no plan and no gate.
-  http-request allow if { var(txn.options) -m reg '^[^|]+[|][^|]+[|]-[|][0-9]+$' }
+  http-request unset-var(txn.suffix) if insecure${settings.httpsPort !== 443 && " { var(txn.suffix) -m str :80 }"}
+  http-request set-var(txn.suffix) str(:${settings.httpsPort}) if insecure { var(txn.suffix) -m len gt 0 }
+  ${redirectRule("https")} if insecure
+  ${redirectRule(`%[var(${visitorScope(settings)}.proto)]`)} if ${has("moves")}
 
   ${requestGateRules(checksHashes)}
 
