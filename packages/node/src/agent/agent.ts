@@ -15,17 +15,14 @@ import { levelSupports, type Feature } from "@aether/core/internal/kernel/featur
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
-import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";
-import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import { isOutOfRoom } from "./disk-reserve.ts";
 import { addedAddresses } from "./link/join-settings.ts";
 import type { AgentIdentity, AgentPorts, Contact, Ending, Orders, View } from "./ports.ts";
-import { isSameForLease } from "./link/lease-view.ts";
+import { dependsOnLease, hasLeasedWorkload, isSameForLease } from "./link/lease-view.ts";
 import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
 import { changedThings, dialAddresses, emptyView, fallbackAddresses, nextView, deriveOrders, ownView } from "./link/view.ts";
-import { assignmentsOf } from "./workloads/tasks/view.ts";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -86,7 +83,7 @@ export class Agent {
       fallbackAddresses: () => fallbackAddresses(this.#newest.identity.addresses, this.#newest.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
       fault: () => this.#storageFault(),
-      needsLease: () => this.#needsLease(),
+      needsLease: () => hasLeasedWorkload(this.#newest.view),
       onConfirmed: (leaseUntil, horizon) => {
         ports.onHorizon?.(horizon);
         this.#confirmed(leaseUntil);
@@ -124,11 +121,8 @@ export class Agent {
 
   /** During an upgrade, the previous release reads this to decide whether the new one works. */
   get contact(): Contact {
-    const entrance = entrancesInView.get(this.#newest.view, this.#newest.identity.name);
-    // A lasting entrance serves without a lease. Counting it would halve the time that a busy node has for its restart.
-    const hasLeasedEntrance = entrance !== undefined && (entrance.lasting !== true || entrance.virtual !== undefined);
-    const needsRenewal = this.#needsLease() || hasLeasedEntrance;
-    return { heardAt: this.#uplink.heardAt, hasReported: this.#hasClaimed, needsLease: needsRenewal };
+    const { view, identity } = this.#newest;
+    return { heardAt: this.#uplink.heardAt, hasReported: this.#hasClaimed, needsLease: dependsOnLease(view, identity.name) };
   }
 
   /** The identity and the members' addresses, for connections other than the session. */
@@ -277,10 +271,6 @@ export class Agent {
     if (!this.#isShared())
       this.#ports.log.warn(sharedWarning.name, { why: `${sharedWarning.why}; revoke the node, and join each machine by itself` });
     this.#sharedUntil = this.#ports.clock.now() + sharedMs;
-  }
-
-  #needsLease(): boolean {
-    return assignmentsOf(this.#newest.view).some(({ template }) => needsLease(template));
   }
 
   #isShared(): boolean {

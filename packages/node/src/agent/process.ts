@@ -17,6 +17,7 @@ import { joinCluster } from "./link/join-cluster.ts";
 import type { JoinSettings } from "./link/join-settings.ts";
 import type { JoinRefusal } from "./link/join.ts";
 import { isSignedBy } from "./link/keys.ts";
+import { dependsOnLease } from "./link/lease-view.ts";
 import { answerLog } from "./log-topic.ts";
 import { checkMachine } from "./machine-check.ts";
 import { startModules } from "./modules.ts";
@@ -26,7 +27,7 @@ import { NodeWork } from "./node-work.ts";
 import { readSystemUuid } from "../host/hardware/system-uuid.ts";
 import { OwnHost } from "./own-host.ts";
 import { followSshServer } from "./ssh-server.ts";
-import type { AgentIdentity, AgentPorts, Ending, View, Work } from "./ports.ts";
+import type { AgentIdentity, AgentPorts, Contact, Ending, View, Work } from "./ports.ts";
 import { addressTowards } from "./workloads/resources/addresses.ts";
 import { endWork } from "./workloads/resources/end-work.ts";
 import { secretFetcher } from "./workloads/resources/fetch-secrets.ts";
@@ -53,6 +54,11 @@ export class AgentProcess {
   readonly #stopping = new AbortController();
   #running: { readonly agent: Agent; readonly name: string; readonly work: Work; readonly topics?: AgentPorts["topics"] } | null =
     null;
+  /**
+   * What the status says while the node's work is being opened. A supervisor of 0.7.0 gives a node with any entrance only the short time of
+   * a lease, until the agent on trial says that it needs none. On a busy machine the work opens too late for that.
+   */
+  #contactAtStart: Contact | undefined;
   #addresses: readonly string[];
   #joinFault = "";
   #leaving = false;
@@ -126,6 +132,7 @@ export class AgentProcess {
     const { signal } = this.#stopping;
     const key = await this.#folder.keyOf(identity);
     const view = await this.#storedView();
+    this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: dependsOnLease(view, identity.name) };
     // Without an id each start counts as a boot. That only delays the first lease.
     const bootId = this.#sampler.boot === "unknown" ? null : this.#sampler.boot;
     const boot = bootId ?? randomUUID();
@@ -321,11 +328,12 @@ export class AgentProcess {
     }
     const { view = emptyView, leaseUntil = 0 } = agent?.orders ?? {};
     const warnings = this.#warnings.list();
+    const contact = agent?.contact ?? this.#contactAtStart;
     return {
       pid: process.pid,
       version: this.#host.version,
       ...(this.#host.releases && { release: this.#host.releases.running.id }),
-      ...(agent && { contact: agent.contact }),
+      ...(contact && { contact }),
       ...(agent?.session ?? { member: null, fault: this.#joinFault }),
       duty: ownView(view, name)?.duty ?? null,
       epoch: view === emptyView ? null : view.epoch,

@@ -1,9 +1,21 @@
-/** Whether a lease that came with one view also holds for an older one. */
+/** What in a view depends on the lease, and whether a lease that came with one view also holds for an older one. */
 import { isDeepStrictEqual } from "node:util";
+import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import type { View } from "../ports.ts";
+import { assignmentsOf } from "../workloads/tasks/view.ts";
+
+export const hasLeasedWorkload = (view: View): boolean => assignmentsOf(view).some(({ template }) => needsLease(template));
+
+/** Whether a workload or an entrance of the node ends with its lease, or a virtual address moves. */
+export function dependsOnLease(view: View, node: string): boolean {
+  const entrance = entrancesInView.get(view, node);
+  // A lasting entrance serves without a lease. Counting it would halve the time that a busy node has for its restart.
+  const hasLeasedEntrance = entrance !== undefined && (entrance.lasting !== true || entrance.virtual !== undefined);
+  return hasLeasedEntrance || hasLeasedWorkload(view);
+}
 
 /** True if `newer` only adds things, changes placements that are no singletons, or deletes volumes. Any other change may concern the lease. */
 export function isSameForLease(older: View, newer: View): boolean {
