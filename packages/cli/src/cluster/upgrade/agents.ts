@@ -2,6 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
+import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
+import { isMissedDeadline } from "@aether/node/internal/agent/maintenance/upgrade/trial-evaluator";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
@@ -40,6 +42,9 @@ export interface AgentSteps {
   /** Agents that keep their version, each with the reason. */
   readonly left: readonly LeftAgent[];
 }
+
+/** How often the command lets an agent try, the first time included. An operation allows no more. */
+const trialsMax = 3;
 
 /** Sorts the agents by how they will be upgraded. It changes nothing. */
 export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
@@ -100,12 +105,25 @@ async function settleOpenOperation(u: AgentUpgrade): Promise<string | null> {
   return null;
 }
 
+/** Follows the operation to its end. Agents that were only late try again. */
 async function followUpgrade({ connection, shell, progress }: AgentUpgrade, id: string): Promise<void> {
   progress.end();
-  const ended = await watchOperation(connection.api, id, shell);
+  let ended = await watchOperation(connection.api, id, shell);
+  for (let late = findLateAgents(ended); late.length > 0; late = findLateAgents(ended)) {
+    shell.err(`${someNames(late)}: the new agent was too slow, as on a busy machine; trying again\n`);
+    await clientOf(connection.api).operations.resume(id, once({ body: { failed: "retry" } as const }));
+    ended = await watchOperation(connection.api, id, shell);
+  }
   if (ended.state === "completed") return;
   const hint = `see: aether operation show ${id}; then run this again, or end the upgrade: aether cluster upgrade --back`;
   throw new Failure(exit.failed, summaryText(ended), hint);
+}
+
+/** The agents that have stopped the operation, if each runs its old release again, has only missed a deadline, and has a trial left. */
+function findLateAgents({ state, counts, targets }: OperationAnswer): readonly string[] {
+  if (state !== "rolled-back" || counts.failed > 0) return [];
+  const late = targets.filter((one) => one.state === "rolled-back" && isMissedDeadline(one.why) && one.retries + 1 < trialsMax);
+  return late.length === counts["rolled-back"] ? late.map(({ node }) => node) : [];
 }
 
 async function uploadBundles(u: AgentUpgrade, nodes: readonly AgentNode[]) {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { leaseMs, lostMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Contact } from "../../ports.ts";
-import { AgentTrialEvaluator, keepLateAnswers, type AgentVerdict } from "./trial-evaluator.ts";
+import { AgentTrialEvaluator, isMissedDeadline, keepLateAnswers, type AgentVerdict } from "./trial-evaluator.ts";
 
 const release = "0.7.0+bbbbbbbbbbbb";
 const began = 1_000_000;
@@ -47,6 +47,11 @@ it("one that stops answering hangs", () => {
 
 it("another release than the ordered one fails", () => {
   expect(trial(false, beating, "0.6.0")).toMatchObject({ v: "failed", why: "it calls itself 0.6.0" });
+});
+
+it("silence and a hang count as missed deadlines, and another release does not", () => {
+  const verdicts = [trial(true, () => null), trial(false, (ms) => (ms <= 4_000 ? {} : null)), trial(false, beating, "0.6.0")];
+  expect(verdicts.map((verdict) => "why" in verdict && isMissedDeadline(verdict.why))).toEqual([true, true, false]);
 });
 
 it("a busy agent's late answer counts at the next poll, and only once", async () => {

@@ -19,6 +19,12 @@ const hangMsMax = beatMs;
 /** A restart begins right after a confirmation, which takes up to a second and a half. */
 export const isFresh = ({ heardAt }: Contact, now: number): boolean => heardAt > 0 && now - heardAt <= beatMs / 2;
 
+/**
+ * Whether a trial failed only because the agent was late, as a good release is on a busy machine. Released supervisors report nothing but
+ * these words, so they must stay.
+ */
+export const isMissedDeadline = (why: string): boolean => /^(?:it hangs:|the cluster has not heard it for )/.test(why);
+
 export class AgentTrialEvaluator {
   readonly #release: string;
   #heardAt: number;

@@ -1,0 +1,66 @@
+/** The command's second half, against the real rules of operations. */
+import { Readable } from "node:stream";
+import { expect, it } from "vitest";
+import { UpgradeAgents } from "@aether/core/internal/maintenance/agent-upgrade/commands";
+import { OperationBench } from "@aether/core/internal/maintenance/operation/testing/operation-bench";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { refused } from "../../base/terminal/failure.ts";
+import { upgradeAgents, type AgentUpgrade } from "./agents.ts";
+
+const release = "0.8.0+bbbbbbbbbbbb";
+const agent = { version: "0.7.0", level: 7, contact: "reachable", joined: true };
+
+// As the supervisor of 0.7.0 words them.
+const notHeard = "the cluster has not heard it for 10 s (it does not answer on its socket); 0.7.0+aaaaaaaaaaaa runs again";
+const hangs = "it hangs: it has stopped answering on its socket; 0.7.0+aaaaaaaaaaaa runs again";
+const crashes = "it ended with exit code 1: Error: it hangs: a broken agent; 0.7.0+aaaaaaaaaaaa runs again";
+
+/** `failures`: why each agent's first trials fail. Time passes in the cluster whenever the command reads an operation. */
+function fleet(failures: Readonly<Record<string, readonly string[]>>) {
+  const names = Object.keys(failures);
+  const bench = new OperationBench(names);
+  const trials: string[] = [];
+  bench.answer = (node, { step }) => {
+    if (step !== "trial") return { outcome: "done" };
+    const why = failures[node]?.[trials.filter((one) => one === node).length];
+    trials.push(node);
+    return why === undefined ? { outcome: "done" } : { outcome: "failed", why };
+  };
+  const submit = (command: Command) => {
+    const decision = bench.try(command);
+    if ("rejected" in decision) throw refused(decision);
+  };
+  const call = async (method: string, url: string, { body }: { readonly body?: object } = {}) => {
+    const [path = ""] = url.split("?");
+    const id = /[0-9a-f]{8}/.exec(path)?.[0] ?? "";
+    if (path === "/v1/upgrade/agents") return { operation: null };
+    if (method === "PUT") return submit({ type: UpgradeAgents.type, id, ...body });
+    if (path.endsWith("/resume")) return submit({ type: "ResumeOperation", id, ...body });
+    for (let round = 0; round < 50; round++) bench.round();
+    return bench.show(id);
+  };
+  const nodes = names.map((name) => ({ name, roles: ["agent"], agent }));
+  const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
+  const shell = { err: () => undefined, drained: () => Promise.resolve() };
+  const progress = { say: () => undefined, end: () => undefined };
+  const goal = { featureLevel: 7, release, bundles: [], back: false, withinMs: 60_000 };
+  return { trials, upgrade: { ...goal, shell, progress, connection: { api: { call, bytes } } } as unknown as AgentUpgrade };
+}
+
+it("lets an agent try again that has only missed a deadline, and goes on with the others", async () => {
+  const { trials, upgrade } = fleet({ a1: [notHeard, hangs], a2: [notHeard] });
+  await upgradeAgents(upgrade);
+  expect(trials).toEqual(["a1", "a1", "a1", "a2", "a2"]);
+});
+
+it("stops at an agent that is late three times, and says why", async () => {
+  const { trials, upgrade } = fleet({ a1: [notHeard, notHeard, notHeard], a2: [] });
+  await expect(upgradeAgents(upgrade)).rejects.toThrow("a1: the cluster has not heard it for 10 s");
+  expect(trials).toEqual(["a1", "a1", "a1"]);
+});
+
+it("does not try a release again that has crashed, even if another agent was only late", async () => {
+  const { trials, upgrade } = fleet({ a1: [], a2: [], a3: [], a4: [], a5: [notHeard], a6: [crashes] });
+  await expect(upgradeAgents(upgrade)).rejects.toThrow("rolled back");
+  expect(trials.toSorted()).toEqual(["a1", "a2", "a3", "a4", "a5", "a6"]);
+});
