@@ -1,14 +1,15 @@
-/** Bundles as files. The system's tar reads them, as it does when a machine installs its first one. */
+/** Bundles as files. The system's tar extracts them, as it does when a machine installs its first one. */
 import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
-import { readIfThere } from "@aether/system/internal/durable-file";
+import { errnoOf, readIfThere } from "@aether/system/internal/durable-file";
 import { readIntoHash } from "@aether/system/internal/hash-file";
 import { runToEnd } from "@aether/system/internal/run-to-end";
 
@@ -19,9 +20,7 @@ const programMs = 300_000;
 /** Unpacks into a new folder and says which release it is. Rejects with the reason when it is no whole bundle. Runs nothing of it. */
 export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Promise<AetherRelease> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  // A signature covers neither owners nor modes.
-  const options = ["--strip-components=1", "--no-same-owner", "--no-same-permissions"];
-  await runProgram("tar", ["-xzf", "-", "-C", folder, ...options], programMs, archive);
+  await extract(archive, folder);
   // Nothing of it is trusted yet: a link could lead what follows to any file, and a pipe could hold it up for ever.
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
   if (
@@ -45,6 +44,21 @@ export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Pr
   if (build !== undefined && build !== buildOf(daemon, release.node))
     throw new Error(`its aetherd.js is not that of ${release.id}`);
   return release;
+}
+
+/** Node's zlib needs half the CPU time of the program gzip, which tar would start. */
+async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<void> {
+  const plain = createGunzip({ chunkSize: 1 << 18 });
+  // Its failure is in `plain.errored`.
+  pipeline(archive, plain).catch(() => undefined);
+  // A signature covers neither owners nor modes.
+  const options = ["--strip-components=1", "--no-same-owner", "--no-same-permissions"];
+  const [tar] = await Promise.allSettled([runProgram("tar", ["-xf", "-", "-C", folder, ...options], programMs, plain)]);
+  // To tar, damage looks like an early end of its input, which it may even accept. So zlib's error comes first.
+  if (errnoOf(plain.errored)?.startsWith("Z_") === true)
+    throw new Error(`it is damaged, or not in gzip format: ${plain.errored?.message}`);
+  if (tar.status === "rejected") throw tar.reason;
+  if (plain.errored !== null) throw plain.errored;
 }
 
 /** The part of a release's id behind the version. */

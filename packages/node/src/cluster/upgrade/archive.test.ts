@@ -1,0 +1,46 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
+import { expect, it, onTestFinished } from "vitest";
+import { unpack } from "./archive.ts";
+import { tarStream } from "./tar-stream.ts";
+
+const node = Buffer.alloc(3 << 20, "node");
+const tar = await buffer(
+  tarStream([
+    { name: "aether/aetherd.js", from: Buffer.from("program"), executable: false },
+    { name: "aether/bin/node", from: node, executable: true },
+  ]),
+);
+const whole = gzipSync(tar);
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "aether-archive-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+it("unpacks a bundle that was compressed in pieces", async () => {
+  const folder = newFolder();
+  await unpack(Readable.from([gzipSync(tar.subarray(0, 1 << 20)), gzipSync(tar.subarray(1 << 20))]), folder);
+  expect(readFileSync(join(folder, "bin/node")).equals(node)).toBe(true);
+});
+
+it.each([
+  ["is cut short", whole.subarray(0, whole.length / 2), "unexpected end"],
+  ["lacks only its checksum", whole.subarray(0, -8), "unexpected end"],
+  ["has a wrong checksum", Buffer.concat([whole.subarray(0, -8), Buffer.alloc(8)]), "damaged"],
+  ["is not compressed", tar, "not in gzip format"],
+  ["holds no archive", gzipSync(node), "tar: "],
+])("refuses a bundle that %s", async (_, bytes, why) => {
+  await expect(unpack(Readable.from([bytes]), newFolder())).rejects.toThrow(why);
+});
+
+it("says why tar cannot write", async () => {
+  const folder = newFolder();
+  writeFileSync(join(folder, "bin"), "");
+  await expect(unpack(Readable.from([whole]), folder)).rejects.toThrow("tar: ");
+});
