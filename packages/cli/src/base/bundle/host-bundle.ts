@@ -4,8 +4,9 @@ import { join } from "node:path";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { hashFile } from "@aether/system/internal/hash-file";
 import { parseProcessor, type Processor } from "./bundle-files.ts";
-import { gatherBundleParts, makeBundle } from "./bundle.ts";
+import { gatherBundleParts, isOwnProcessor, makeBundle } from "./bundle.ts";
 import type { Fetching } from "./foreign-parts.ts";
+import { draftOf } from "./tarball.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
 import type { ClusterFolder } from "../home/home.ts";
@@ -39,9 +40,21 @@ export async function prepareBundle(
   return packed;
 }
 
+/**
+ * Begins to pack the bundle for this computer's processor, which most hosts have, so that it is ready when the hosts have been checked. It
+ * downloads nothing. A failure is kept for `prepareBundle`, and so is reported only if a host needs this bundle.
+ */
+export function packAhead(hosts: readonly Host[], folder: ClusterFolder): void {
+  const host = hosts.find(({ login, bundle }) => login !== null && bundle === null);
+  if (host !== undefined && isOwnProcessor(process.arch)) prepareBundle(host, folder).catch(() => undefined);
+}
+
 async function pack(path: string, arch: Processor, fetching: Fetching): Promise<BundleFile> {
   const parts = await gatherBundleParts(arch, fetching);
-  process.once("exit", () => rmSync(path, { force: true }));
+  // A command that fails may end while the bundle is still being packed.
+  process.once("exit", () => {
+    for (const file of [path, draftOf(path)]) rmSync(file, { force: true });
+  });
   return { path, sha256: (await makeBundle(path, compressionLevel, parts)).sha256 };
 }
 

@@ -14,6 +14,9 @@ const pieceBytes = 2 * 1024 * 1024;
 /** The size of Node's thread pool. */
 const piecesAtOnce = 4;
 
+/** Where an archive lies until it is whole. */
+export const draftOf = (path: string): string => `${path}.part`;
+
 /**
  * Writes `path`, whole or not at all. `level`: of gzip, 1 to 9. Resolves with the archive's size and SHA-256 (hex); rejects with the
  * system's error, and with a RangeError for a name that does not fit.
@@ -23,7 +26,7 @@ export async function writeTarball(
   files: readonly ArchiveFile[],
   level: number,
 ): Promise<{ readonly bytes: number; readonly sha256: string }> {
-  const temporary = `${path}.part`;
+  const temporary = draftOf(path);
   const digest = createHash("sha256");
   let bytes = 0;
   const count = new Transform({

@@ -8,6 +8,7 @@ import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { refuseOtherPlan } from "../provision/provision.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
+import { packAhead } from "../../base/bundle/host-bundle.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
@@ -33,6 +34,7 @@ export async function preflightHosts(
   const { configuration } = planToBootstrap(plan, steps.journal);
   const warn = (text: string): void => steps.warn(text);
   const report = (text: string): void => steps.say(text);
+  packAhead(hosts, b.folder);
   report("checking the hosts and the ports between them");
   return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn, report }) };
 }
