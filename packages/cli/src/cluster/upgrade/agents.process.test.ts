@@ -102,7 +102,9 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     expectExit(ended, exit.failed);
     expect(ended.stderr).toMatch(/a1.*a broken agent/);
     expect(await agentVersions()).toEqual([`a1 ${version}`, `n1 ${version}`]);
-    expect(await typed("operation", "list")).toMatch(/agent-upgrade.*rolled.back/);
+    const operations = await typed("operation", "list");
+    expect(operations).toMatch(/agent-upgrade.*rolled.back/);
+    expect(operations).toContain(`agents fetch ${next}`);
     expect(await typed("cluster", "status")).toContain(`not at version ${next}: 2 of 2 agents`);
     expectNoRestart("keeper");
   });
@@ -145,6 +147,7 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     const ended = await upgrade("never connects").ended;
     expectExit(ended, exit.failed);
     expect(ended.stderr).toContain("the cluster has not heard it for 10 s");
+    expect(ended.stderr.match(/a1: .*trying again/g)).toHaveLength(2);
     expectNoRestart("single");
   });
 

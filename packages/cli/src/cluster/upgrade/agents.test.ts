@@ -1,11 +1,13 @@
 /** The command's second half, against the real rules of operations. */
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { operations } from "@aether/core/internal/maintenance/operation/state";
 import { UpgradeAgents } from "@aether/core/internal/maintenance/agent-upgrade/commands";
 import { OperationBench } from "@aether/core/internal/maintenance/operation/testing/operation-bench";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { refused } from "../../base/terminal/failure.ts";
-import { upgradeAgents, type AgentUpgrade } from "./agents.ts";
+import { cancelStaging, stageAgents, upgradeAgents, type AgentUpgrade } from "./agents.ts";
 
 const release = "0.8.0+bbbbbbbbbbbb";
 const agent = { version: "0.7.0", level: 7, contact: "reachable", joined: true };
@@ -19,6 +21,7 @@ const crashes = "it ended with exit code 1: Error: it hangs: a broken agent; 0.7
 function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const names = Object.keys(failures);
   const bench = new OperationBench(names);
+  bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
   const trials: string[] = [];
   bench.answer = (node, { step }) => {
     if (step !== "trial") return { outcome: "done" };
@@ -33,9 +36,13 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const call = async (method: string, url: string, { body }: { readonly body?: object } = {}) => {
     const [path = ""] = url.split("?");
     const id = /[0-9a-f]{8}/.exec(path)?.[0] ?? "";
-    if (path === "/v1/upgrade/agents") return { operation: null };
+    if (path === "/v1/upgrade/agents") {
+      const [open] = bench.world.by(operations, "is", "open");
+      return { operation: open === undefined ? null : { id: open.id, release } };
+    }
     if (method === "PUT") return submit({ type: UpgradeAgents.type, id, ...body });
     if (path.endsWith("/resume")) return submit({ type: "ResumeOperation", id, ...body });
+    if (path.endsWith("/cancel")) return submit({ type: "CancelOperation", id });
     for (let round = 0; round < 50; round++) bench.round();
     return bench.show(id);
   };
@@ -43,8 +50,13 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
   const shell = { err: () => undefined, drained: () => Promise.resolve() };
   const progress = { say: () => undefined, end: () => undefined };
-  const goal = { featureLevel: 7, release, bundles: [], back: false, withinMs: 60_000 };
-  return { trials, upgrade: { ...goal, shell, progress, connection: { api: { call, bytes } } } as unknown as AgentUpgrade };
+  const goal = { featureLevel: 8, release, bundles: [], back: false, withinMs: 60_000 };
+  return {
+    bench,
+    nodes,
+    trials,
+    upgrade: { ...goal, shell, progress, connection: { api: { call, bytes } } } as unknown as AgentUpgrade,
+  };
 }
 
 it("lets an agent try again that has only missed a deadline, and goes on with the others", async () => {
@@ -63,4 +75,33 @@ it("does not try a release again that has crashed, even if another agent was onl
   const { trials, upgrade } = fleet({ a1: [], a2: [], a3: [], a4: [], a5: [notHeard], a6: [crashes] });
   await expect(upgradeAgents(upgrade)).rejects.toThrow("rolled back");
   expect(trials.toSorted()).toEqual(["a1", "a2", "a3", "a4", "a5", "a6"]);
+});
+
+it("does not wait for an agent that is still staging when the members are done", async () => {
+  const { bench, nodes, trials, upgrade } = fleet({ a1: [], a2: [] });
+  await stageAgents(upgrade, nodes as never);
+  const [staging] = bench.world.by(operations, "is", "open");
+  const { answer } = bench;
+  bench.answer = (node, order) => (node === "a2" && order.operation === staging?.id ? null : answer(node, order));
+  await upgradeAgents(upgrade);
+  expect([bench.show(staging?.id).state, ...trials]).toEqual(["cancelled", "a1", "a2"]);
+});
+
+it("ends the staging of a release that has failed at a member", async () => {
+  const { bench, nodes, upgrade } = fleet({ a1: [] });
+  bench.answer = () => null;
+  await stageAgents(upgrade, nodes as never);
+  const [staging] = bench.world.by(operations, "is", "open");
+  await cancelStaging(upgrade);
+  bench.until();
+  expect(bench.show(staging?.id).state).toBe("cancelled");
+});
+
+it("goes on if the staging completes before it is cancelled, or cannot begin", async () => {
+  const { nodes, trials, upgrade } = fleet({ a1: [] });
+  await stageAgents(upgrade, nodes as never);
+  // The first operation holds the node.
+  await stageAgents(upgrade, nodes as never);
+  await upgradeAgents(upgrade);
+  expect(trials).toEqual(["a1"]);
 });

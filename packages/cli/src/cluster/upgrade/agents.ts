@@ -1,7 +1,11 @@
-/** The second half of `aether cluster upgrade`: the agents follow the members, as an operation of the cluster. */
+/**
+ * The second half of `aether cluster upgrade`: the agents follow the members, as an operation of the cluster. An operation before it has
+ * them stage the release while the members restart.
+ */
 import { randomBytes } from "node:crypto";
 import { versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
+import type { AgentUpgradeOrder } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import { isMissedDeadline } from "@aether/node/internal/agent/maintenance/upgrade/trial-evaluator";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -12,7 +16,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { watchOperation } from "../../maintenance/operation/follow.ts";
+import { readOperation, watchOperation } from "../../maintenance/operation/follow.ts";
 import { summaryText } from "../../maintenance/operation/picture.ts";
 import { uploadFile } from "../../workloads/artifact/artifacts.ts";
 import { someNames } from "../provision/agents.ts";
@@ -62,6 +66,26 @@ export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
   return { ordered: [], reinstalled: [], left: [...(u.back ? [] : left), ...waiting] };
 }
 
+/**
+ * Orders the agents to fetch, unpack and test the release, and does not wait for them. It restarts none. A failure is ignored, because the
+ * members must not depend on agents, and `upgradeAgents` takes the same steps again.
+ */
+export async function stageAgents(u: AgentUpgrade, nodes: readonly AgentNode[]): Promise<void> {
+  // An agent that goes back has kept the old release.
+  if (nodes.length === 0 || u.back || !levelSupports(u.featureLevel, "earlyStaging")) return;
+  try {
+    await startOperation(u, nodes, { stageOnly: true });
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+}
+
+/** For a release that has failed at a member. The operation would go on fetching it, and keep other operations from its nodes. */
+export async function cancelStaging(u: AgentUpgrade): Promise<void> {
+  const open = levelSupports(u.featureLevel, "earlyStaging") ? await findOpenOperation(u) : null;
+  if (open?.stageOnly === true) await cancelOperation(u, open.id);
+}
+
 /** Resolves with the agents that keep their version, and with the id of the operation, if there was one. */
 export async function upgradeAgents(
   u: AgentUpgrade,
@@ -73,18 +97,22 @@ export async function upgradeAgents(
   const { ordered } = planned.reinstalled.length === 0 ? planned : await findAgentSteps(u);
   const left = [...planned.left, ...unreached];
   if (ordered.length === 0) return { left, operation: resumed };
-  const operation = randomBytes(4).toString("hex");
-  const { release, back: allowOlder, withinMs } = u;
-  const body = {
-    release,
-    bundles: await uploadBundles(u, ordered),
-    allowOlder,
-    withinMs,
-    nodes: ordered.map(({ name }) => name),
-  };
-  await clientOf(u.connection.api).agentUpgrades.start(operation, once({ body }));
+  const operation = await startOperation(u, ordered);
   await followUpgrade(u, operation);
   return { left, operation };
+}
+
+async function startOperation(
+  u: AgentUpgrade,
+  nodes: readonly AgentNode[],
+  extent: Pick<AgentUpgradeOrder, "stageOnly"> = {},
+): Promise<string> {
+  const id = randomBytes(4).toString("hex");
+  const { release, back: allowOlder, withinMs } = u;
+  const bundles = await uploadBundles(u, nodes);
+  const body = { release, bundles, allowOlder, withinMs, nodes: nodes.map(({ name }) => name), ...extent };
+  await clientOf(u.connection.api).agentUpgrades.start(id, once({ body }));
+  return id;
 }
 
 const oldAgentWork = (u: AgentUpgrade): OldAgentWork => ({
@@ -93,16 +121,35 @@ const oldAgentWork = (u: AgentUpgrade): OldAgentWork => ({
   report: (text) => u.progress.say(text),
 });
 
-/** Follows an open operation to this release, which an interrupted command has left. Cancels one to another release. */
+/**
+ * Follows an open operation to this release, which an interrupted command has left. Cancels one to another release, and one that only
+ * stages: the first trial need not wait for the slowest agent, and the agents keep what they have fetched and unpacked.
+ */
 async function settleOpenOperation(u: AgentUpgrade): Promise<string | null> {
-  const client = clientOf(u.connection.api);
-  const { operation } = await client.agentUpgrades.versions({ query: { version: versionOf(u.release) } });
-  if (operation === null) return null;
-  if (operation.release === u.release) return followUpgrade(u, operation.id).then(() => operation.id);
+  const open = await findOpenOperation(u);
+  if (open === null) return null;
+  if (open.release === u.release && open.stageOnly !== true) return followUpgrade(u, open.id).then(() => open.id);
   u.progress.end();
-  await client.operations.cancel(operation.id);
-  await watchOperation(u.connection.api, operation.id, u.shell);
+  await cancelOperation(u, open.id);
+  await watchOperation(u.connection.api, open.id, u.shell);
   return null;
+}
+
+async function findOpenOperation(u: AgentUpgrade): Promise<(AgentUpgradeOrder & { readonly id: string }) | null> {
+  const { api } = u.connection;
+  const { operation } = await clientOf(api).agentUpgrades.versions({ query: { version: versionOf(u.release) } });
+  if (operation === null) return null;
+  const { spec } = await readOperation(api, operation.id, 1);
+  return { ...(spec as AgentUpgradeOrder), id: operation.id };
+}
+
+async function cancelOperation({ connection }: AgentUpgrade, id: string): Promise<void> {
+  try {
+    await clientOf(connection.api).operations.cancel(id);
+  } catch (error) {
+    // A conflict means that the operation has completed meanwhile.
+    if (!(error instanceof Failure) || error.reason !== "conflict") throw error;
+  }
 }
 
 /** Follows the operation to its end. Agents that were only late try again. */

@@ -28,6 +28,8 @@ export interface Roll {
   /** How a member is reached to stage and activate a release: over its API or, for release 0.1.0, locally or over ssh. */
   readonly routeTo: (member: MemberView) => Promise<Route>;
   readonly say: (text: string) => void;
+  /** Called when the members have tested the release, before the first of them restarts. */
+  readonly onStaged: () => Promise<void>;
   readonly onUpgraded: (node: string, from: string) => Promise<void>;
 }
 
@@ -99,7 +101,10 @@ async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<str
   // Members of 0.1.0 may be reached over ssh, which can ask its questions only one at a time.
   const atOnce = members.some(({ release }) => release === undefined) ? 1 : members.length;
   const refusals = await sideBySide(members, stage, atOnce);
-  return refusals.find((refusal) => refusal !== null) ?? { ready: true };
+  const refusal = refusals.find((one) => one !== null);
+  if (refusal !== undefined) return refusal;
+  await r.onStaged();
+  return { ready: true };
 }
 
 /** Null when the work is done. A transient refusal becomes a reason to wait; any other is thrown, with the member's name. */

@@ -6,7 +6,8 @@
  * 2. Choose the release (`chooseTarget`).
  * 3. Check that the members can be upgraded, and print the plan (`planUpgrade`). `--dry-run` ends here, so it fails where a real run would.
  * 4. Ask for confirmation, if something will restart and a person is at the terminal.
- * 5. Upgrade the members, one at a time (`upgradeMembers`). A failure ends the command, and leaves the agents alone.
+ * 5. Upgrade the members, one at a time (`upgradeMembers`). The agents stage the release meanwhile. A failure ends the command,
+ *    and restarts no agent.
  * 6. Upgrade the agents.
  *
  * See docs/internals/cluster/upgrades.md.
@@ -33,9 +34,11 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import {
+  cancelStaging,
   findAgentSteps,
   renderAgentSteps,
   renderLeftAgents,
+  stageAgents,
   upgradeAgents,
   type AgentSteps,
   type AgentUpgrade,
@@ -281,13 +284,15 @@ async function upgradeMembers(upgrading: Upgrading, plan: Plan): Promise<void> {
   const record = makeRecorder(upgrading, plan);
   await record(() => StartUpgrade.of(view.name, { to: release.id, back }));
   try {
-    await rollMembers(upgrading, plan.target, record);
+    await rollMembers(upgrading, plan, record);
   } catch (error) {
     // A timeout ("not ready") and an unexpected error leave the upgrade running in the log, and the next run of the command continues it.
     const stopsUpgrade = error instanceof Failure && error.code !== exit.notReady;
     // If the stop cannot be recorded, the user still gets the first error.
-    if (stopsUpgrade)
-      await record(() => StopUpgrade.of(view.name, { to: release.id, why: error.message })).catch(() => undefined);
+    if (stopsUpgrade) {
+      const stop = record(() => StopUpgrade.of(view.name, { to: release.id, why: error.message }));
+      await Promise.allSettled([stop, cancelStaging(plan.agentUpgrade)]);
+    }
     throw error;
   }
   // This loop also records the members that were upgraded while the command was interrupted, or from another terminal. The cluster ignores
@@ -313,7 +318,8 @@ function makeRecorder({ connection, view, lastUpgrade }: Upgrading, { members }:
  * `roll` copies the release to all members, and then restarts one at a time on trial. A member that fails its trial returns to its old
  * release by itself, and `roll` then fails with the code "failed". Members that were silent at the start are not waited for.
  */
-function rollMembers(upgrading: Upgrading, { release, bundles, back }: Target, record: Recorder): Promise<void> {
+function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promise<void> {
+  const { release, bundles, back } = plan.target;
   const { connection, shell, progress, report, view, withinMs } = upgrading;
   return roll({
     connection,
@@ -323,6 +329,7 @@ function rollMembers(upgrading: Upgrading, { release, bundles, back }: Target, r
     without: awayIn(view),
     routeTo: (member) => routeTo(upgrading, member),
     say: report,
+    onStaged: () => stageAgents(plan.agentUpgrade, plan.agentSteps.ordered),
     onUpgraded: async (node, from) => {
       await record(() => RecordMemberUpgraded.of(view.name, { to: release.id, node, from }));
       progress.end();

@@ -15,6 +15,7 @@ export const orderFields = {
   bundles: listOf(Schema.Struct({ platform: Platform, digest: matching(digestPattern, "the digest of an artifact") }), 8),
   allowOlder: Schema.Boolean,
   withinMs: between(trialMs.min, trialMs.max),
+  stageOnly: Schema.optionalKey(Schema.Literal(true)),
 };
 
 export const upgradeAgentsFields = { ...orderFields, nodes: listOf(NodeName, targetsMax) };

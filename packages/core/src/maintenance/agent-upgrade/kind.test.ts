@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { StartUpgrade } from "../../cluster/upgrade/commands.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
+import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
 import { CancelOperation } from "../operation/commands.ts";
 import { OperationBench, operationId } from "../operation/testing/operation-bench.ts";
 import { UpgradeAgents } from "./commands.ts";
@@ -9,8 +12,10 @@ const release = "0.7.0+bbbbbbbbbbbb";
 const digest = `sha256:${"ab".repeat(32)}`;
 const tag = { name: "aether", version: "1", file: "1", temporary: true, uploaded: 1, by: "operator", bytes: 9 };
 
-function fleet(nodes: readonly string[]) {
+function fleet(nodes: readonly string[], level = 6) {
   const bench = new OperationBench(nodes);
+  if (level > 6) bench.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
+  for (const node of level > 6 ? nodes : []) bench.report(node, { level });
   bench.apply([ArtifactTagged.of(digest, tag)]);
   const order = { release, bundles: [{ platform: "linux-x64", digest }], allowOlder: false, withinMs: 60_000, nodes };
   return { bench, start: (changes = {}) => bench.try(UpgradeAgents.of(operationId, { ...order, ...changes })) };
@@ -32,6 +37,50 @@ it("agents restart in waves and stay on duty: a canary, at most 100 at once, and
   expect(bench.show().state).toBe("completed");
   expect([atOnce.find((count) => count > 0), Math.max(...atOnce)]).toEqual([1, 100]);
   expect([...seen].slice(-2).toSorted()).toEqual(["n1 trial on-duty", "n2 trial on-duty"]);
+});
+
+/** The groups of nodes that were on trial together, in their order. */
+function groupsOnTrial(bench: OperationBench): readonly string[] {
+  const groups = new Set<string>();
+  bench.answer = (_node, { step }) => (step === "stage" || bench.now % 10_000 === 0 ? { outcome: "done" } : null);
+  bench.until(() => {
+    const onTrial = bench.show().targets.filter(({ state }) => state === "active");
+    if (onTrial.length > 0) groups.add(onTrial.map(({ node }) => node).join(" "));
+    return bench.show().endedAt !== null;
+  });
+  return [...groups];
+}
+
+it("the members' agents go together once one of them has passed, which a plain agent does not prove", () => {
+  const { bench, start } = fleet(["a1", "n1", "n2", "n3"], 8);
+  start();
+  expect(groupsOnTrial(bench)).toEqual(["a1", "n1", "n2 n3"]);
+});
+
+it("the agent of a member with a singleton goes alone, and so does one of an earlier release", () => {
+  const withSingleton = fleet(["n1", "n2", "n3"], 8);
+  const { incarnation } = withSingleton.bench.agent("n3");
+  const singleton = { id: "db.0.5f3a9c1e", node: "n3", incarnation, workloadType: "service", exclusive: true };
+  withSingleton.bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
+  withSingleton.start();
+  expect(groupsOnTrial(withSingleton.bench)).toEqual(["n1", "n2", "n3"]);
+  const earlier = fleet(["n1", "n2", "n3"], 7);
+  earlier.start();
+  expect(groupsOnTrial(earlier.bench)).toEqual(["n1", "n2", "n3"]);
+});
+
+it("all agents stage the release while the members are upgraded, and none restarts", () => {
+  const { bench, start } = fleet(["a1", "n1", "n2", "n3"], 8);
+  const steps = new Set<string>();
+  bench.answer = (node, { step }) => (steps.add(`${node} ${step}`), { outcome: "done" });
+  bench.must(StartUpgrade.of("home", { to: release, back: false }));
+  start({ stageOnly: true });
+  bench.until();
+  expect([bench.show().state, ...[...steps].toSorted()]).toEqual(["completed", "a1 stage", "n1 stage", "n2 stage", "n3 stage"]);
+});
+
+it("staging alone is refused while a leader of 0.7.0 may take over, which would begin the trials", () => {
+  expect(fleet(["a1"], 7).start({ stageOnly: true })).toMatchObject({ reason: "feature_level" });
 });
 
 it("drained nodes take nothing from its budget, and add nothing to it", () => {

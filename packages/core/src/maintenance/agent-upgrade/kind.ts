@@ -1,6 +1,7 @@
 /** The operation that takes agents to another release. It drains nothing (docs/internals/cluster/upgrades.md). */
 import * as Schema from "effect/Schema";
-import { agents } from "../../cluster/agent/state.ts";
+import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { hasSingleton } from "../../cluster/member/removal-risks.ts";
 import { versionOf } from "../../cluster/upgrade/versions.ts";
 import type { World } from "../../kernel/world.ts";
 import { done, waiting, type Kind, type Step } from "../operation/kind.ts";
@@ -24,6 +25,7 @@ const stage = orderStep<AgentUpgradeOrder, unknown>({
 const trial = orderStep<AgentUpgradeOrder, unknown>({
   name: "trial",
   effect: "change",
+  applies: ({ spec }) => spec.stageOnly !== true,
   deadlineMs: ({ spec }) => spec.withinMs + bootMs,
   order: ({ spec }) => spec,
 });
@@ -43,9 +45,12 @@ const comeBack: Step<AgentUpgradeOrder> = {
 export const agentUpgrade: Kind<AgentUpgradeOrder> = {
   name: agentUpgradeKind,
   spec: Schema.Struct(orderFields),
-  title: ({ release }) => `agents to ${versionOf(release)}`,
+  title: ({ release, stageOnly }) => `agents ${stageOnly ? "fetch" : "to"} ${versionOf(release)}`,
   steps: [stage, trial],
   wayBack: [comeBack],
+  // Only a singleton that has lost its lease can make a watchdog or a fence reset the member's machine. An earlier agent allows its trial
+  // too little time to share a busy machine with another.
+  sparesMember: (world, node) => !hasSingleton(world, node) && agentSupports(world, node, "concurrentTrials"),
 };
 
 /** Whether the agent's order names this artifact. */

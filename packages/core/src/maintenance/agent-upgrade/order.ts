@@ -11,4 +11,6 @@ export interface AgentUpgradeOrder {
   readonly allowOlder: boolean;
   /** The longest time of a trial. */
   readonly withinMs: number;
+  /** The operation ends after `stage`, so that a later one finds the release on the nodes. */
+  readonly stageOnly?: true;
 }

@@ -2,7 +2,8 @@
  * Which queued targets may begin. The budget is the policy's `maxUnavailable`.
  *
  * Invariant: a target that begins leaves no more nodes unavailable than the budget allows, unless it was one of them. The active targets
- * share a failure domain. One member is active in the whole cluster at most, after the agents, and the leader is last.
+ * share a failure domain. One member is active in the whole cluster at most, after the agents, and the leader is last. A member
+ * that its kind spares counts as an agent here, once another member has taken the change.
  * Among the agents of a wave, and among its members, the nodes that carry a primary go after the others, also after the leader.
  */
 import { describeDisruption, disruptionOf } from "../../cluster/disruption/state.ts";
@@ -66,10 +67,10 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   };
   // Nodes that are unavailable already go first, since beginning them uses no more of the budget.
   const free = others.flatMap((node) => operation.target(node) ?? []).filter((one) => isQueued(pass, one));
-  for (const target of free) if (!isMember(world, target.node)) admit(target);
+  for (const target of free) if (!goesAlone(pass, target.node)) admit(target);
   const queuedMembers = allMembers(world)
     .flatMap(({ name }) => operation.target(name) ?? [])
-    .filter((one) => isQueued(pass, one));
+    .filter((one) => isQueued(pass, one) && !isSpared(pass, one.node));
   const hasAgents = operation.count("queued", operation.row.wave) > queuedMembers.length;
   const skipped = new Set(others);
   const hasRoom = (): boolean => down.size < maxUnavailable;
@@ -94,18 +95,29 @@ function conflictsOf({ world, operation: { kind, row } }: Pass): readonly Confli
   return stopsInstances(kind, row.spec) ? [...own, copyConflict(world), availabilityConflict(world)] : own;
 }
 
+const goesAlone = (pass: Pass, node: string): boolean => isMember(pass.world, node) && !isSpared(pass, node);
+
+/** The first member goes alone all the same: members often have the entrances, and a change may fail only there. */
+function isSpared({ world, operation }: Pass, node: string): boolean {
+  if (operation.kind.sparesMember?.(world, node) !== true) return false;
+  return allMembers(world).some(({ name }) => {
+    const target = operation.target(name);
+    return target?.state === "done" && target.hasChanged;
+  });
+}
+
 const goesLast = ({ world, operation: { kind, row } }: Pass, { node }: TargetRow): boolean =>
   stopsInstances(kind, row.spec) && carriesPrimary(world, node);
 
 const countUnprepared = ({ operation }: Pass): number =>
   operation.count("pending", operation.row.wave) + operation.count("preparing", operation.row.wave);
 
-/** The queued targets that are no members, in their order. Those with a primary come only when no other is left. */
+/** The queued targets that need not go alone, in their order. Those with a primary come only when no other is left. */
 function* queuedAgents(pass: Pass, skipped: ReadonlySet<string>): Generator<TargetRow> {
   const deferred: TargetRow[] = [];
   let hasOthers = false;
   for (const target of pass.operation.queue("queued")) {
-    if (skipped.has(target.node) || isMember(pass.world, target.node)) continue;
+    if (skipped.has(target.node) || goesAlone(pass, target.node)) continue;
     if (goesLast(pass, target)) deferred.push(target);
     else {
       hasOthers = true;
