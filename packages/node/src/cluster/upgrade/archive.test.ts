@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { expect, it, onTestFinished } from "vitest";
 import { unpack } from "./archive.ts";
@@ -15,7 +16,8 @@ const tar = await buffer(
     { name: "aether/bin/node", from: node, executable: true },
   ]),
 );
-const whole = gzipSync(tar);
+// GNU tar pads an archive to whole records, and stops reading after the record with its end.
+const whole = gzipSync(Buffer.concat([tar, Buffer.alloc(10_240)]));
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "aether-archive-"));
@@ -23,9 +25,17 @@ function newFolder(): string {
   return folder;
 }
 
+/** The checksum arrives when tar has long had all files. */
+async function* withLateEnd(bytes: Buffer): AsyncGenerator<Buffer> {
+  yield bytes.subarray(0, -8);
+  await sleep(200);
+  yield bytes.subarray(-8);
+}
+
 it("unpacks a bundle that was compressed in pieces", async () => {
   const folder = newFolder();
-  await unpack(Readable.from([gzipSync(tar.subarray(0, 1 << 20)), gzipSync(tar.subarray(1 << 20))]), folder);
+  const pieces = [gzipSync(tar.subarray(0, 1 << 20)), gzipSync(tar.subarray(1 << 20)), gzipSync(Buffer.alloc(10_240))];
+  await unpack(withLateEnd(Buffer.concat(pieces)), folder);
   expect(readFileSync(join(folder, "bin/node")).equals(node)).toBe(true);
 });
 
@@ -36,7 +46,7 @@ it.each([
   ["is not compressed", tar, "not in gzip format"],
   ["holds no archive", gzipSync(node), "tar: "],
 ])("refuses a bundle that %s", async (_, bytes, why) => {
-  await expect(unpack(Readable.from([bytes]), newFolder())).rejects.toThrow(why);
+  await expect(unpack(withLateEnd(bytes), newFolder())).rejects.toThrow(why);
 });
 
 it("says why tar cannot write", async () => {

@@ -51,8 +51,8 @@ async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<
   const plain = createGunzip({ chunkSize: 1 << 18 });
   // Its failure is in `plain.errored`.
   pipeline(archive, plain).catch(() => undefined);
-  // A signature covers neither owners nor modes.
-  const options = ["--strip-components=1", "--no-same-owner", "--no-same-permissions"];
+  // A signature covers neither owners nor modes. With `--ignore-zeros` tar reads on after the last file, so zlib reaches the checksum.
+  const options = ["--strip-components=1", "--no-same-owner", "--no-same-permissions", "--ignore-zeros"];
   const [tar] = await Promise.allSettled([runProgram("tar", ["-xf", "-", "-C", folder, ...options], programMs, plain)]);
   // To tar, damage looks like an early end of its input, which it may even accept. So zlib's error comes first.
   if (errnoOf(plain.errored)?.startsWith("Z_") === true)
