@@ -120,19 +120,19 @@ export class AgentProcess {
     const served = new AbortController();
     const watching = new DiskWatch(this.#folder, this.#host.log).run(served.signal);
     try {
-      return await this.#serve(identity);
+      const view = await this.#storedView();
+      this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: dependsOnLease(view, identity.name) };
+      return await this.#serve(identity, view);
     } finally {
       served.abort();
       await watching;
     }
   }
 
-  async #serve(identity: AgentIdentity): Promise<Outcome> {
+  async #serve(identity: AgentIdentity, view: View): Promise<Outcome> {
     const { version, log, readLog, releases } = this.#host;
     const { signal } = this.#stopping;
     const key = await this.#folder.keyOf(identity);
-    const view = await this.#storedView();
-    this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: dependsOnLease(view, identity.name) };
     // Without an id each start counts as a boot. That only delays the first lease.
     const bootId = this.#sampler.boot === "unknown" ? null : this.#sampler.boot;
     const boot = bootId ?? randomUUID();
