@@ -57,6 +57,8 @@ export class Walk {
   }
 
   async #runEpisode(listSteps: (episode: Episode) => Iterable<Step>): Promise<readonly Fault[]> {
+    // Nobody would end a cluster that starts after Ctrl-C.
+    if (this.#isClosed) return [];
     const number = ++this.#progress.episodes;
     const site = await this.#openSite();
     this.#sites.add(site);
