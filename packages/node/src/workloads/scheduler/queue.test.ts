@@ -20,7 +20,15 @@ it("a batch of ten looks at few of the 4,000 workloads that wait", () => {
   const seen = new Set<Entry>();
   for (const entry of queue.due(0, [])) {
     let { dueAt } = entry;
-    Object.defineProperty(entry, "dueAt", { get: () => (seen.add(entry), dueAt), set: (time: number) => (dueAt = time) });
+    Object.defineProperty(entry, "dueAt", {
+      get() {
+        seen.add(entry);
+        return dueAt;
+      },
+      set(time: number) {
+        dueAt = time;
+      },
+    });
   }
   expect(holdBatch(queue, 10)).toHaveLength(10);
   queue.capacityChanged();
