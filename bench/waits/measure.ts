@@ -66,7 +66,11 @@ export function measureHostWaits(stage: Stage): Promise<WaitsData> {
   return takeTurns(stage, withOwnBuild(stage.options.builds), async ({ program }) => {
     const lab = await HostsLab.open(names.map((name) => ({ name, engine: "podman" })));
     const operator = operatorIn(lab, "bench", 3, entries);
-    stage.watch({ stop: () => operator.dispose().finally(() => lab.close()) });
+    const stop = async (): Promise<void> => {
+      await operator.dispose();
+      await lab.close();
+    };
+    stage.watch({ stop });
     operator.command = commandOf(program);
     appendFileSync(operator.file, `\n${memberRoles}[network]\nmode = "enforcing"\n`);
     return timeCommand(operator, ["cluster", "bootstrap", "--config", operator.file], waitRows.hosts);
@@ -83,7 +87,8 @@ async function takeTurns(
   for (let round = 1; round <= stage.options.rounds; round++) {
     for (const side of sides) {
       report(`round ${round}, ${side.name}`);
-      const times = await measure(side).finally(() => stage.dispose());
+      const times = await measure(side);
+      await stage.dispose();
       for (const { row, seconds } of times) report(`  ${row}: ${fixed(seconds, 2)} s`);
       samples.push(...times.map((time) => ({ ...time, side: side.name })));
     }
