@@ -63,6 +63,7 @@ export function evaluateStage(
 export const stageLimits = (world: World, { row }: Deployment, now: number): Limits => ({
   ...evaluationLimits(row, now),
   areVisitorsHidden: mayHideVisitors(world),
+  ...(ignoresSingleClient(row) && { ignoresSingleClient: true }),
   // That verdict was found only with a second client or a probe.
   isReproduced: row.stage?.judged?.verdict === "worse",
 });

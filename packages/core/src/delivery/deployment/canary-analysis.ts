@@ -29,7 +29,7 @@ export const Judgement = Schema.Struct({
 });
 export type Judgement = typeof Judgement.Type;
 
-export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyMs"> {
+export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyMs" | "ignoresSingleClient"> {
   /**
    * The candidate's share of requests, and how long it has been measured at that share. Shares and `maxErrorRate` are in 1/10,000 (`whole`).
    */
@@ -111,13 +111,27 @@ export function isReproducedBy(probed: BothSides, visitors: BothSides, limits: L
   return isAgainst(compareSides(stable, counted, { ...limits, split: null }));
 }
 
-/** One client whom both releases fail must not hold a deployment up, if the candidate serves all the others within the limits. */
+/**
+ * One client whom both releases fail must not hold a deployment up, if the candidate serves all the others within the limits.
+ * That client may be a proxy with all visitors behind it, so it still counts if the candidate serves it worse than the stable release.
+ */
 function findHealthyRemainder(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion | undefined {
+  if (limits.areVisitorsHidden === true) return undefined;
   const fine = withoutEachClient(candidate, stable)
     .filter(({ requests }) => requests >= requestsMin)
+    .filter(({ leftOut }) => limits.ignoresSingleClient === true || !isWorseForClient(leftOut, stable, candidate, limits))
     .map((others) => compareSides(stable, others, limits))
     .find(({ verdict }) => verdict === "fine");
   return fine && { verdict: fine.verdict, why: `${fine.why}, not counting one client's requests` };
+}
+
+/** `tolerance` does not apply, because no candidate could fail twice as often as a stable release that fails half of the requests. */
+function isWorseForClient(group: number, stable: Traffic, candidate: Traffic, { maxLatencyMs }: Limits): boolean {
+  const countsOf = ({ clients }: Traffic): Counts => toCounts({ ...noTraffic, ...clients?.[group] }, bucketBound(maxLatencyMs));
+  const before = countsOf(stable);
+  const after = countsOf(candidate);
+  const ratio = after.requests / Math.max(1, before.requests);
+  return isSignificant(after.errors, errorsMin, before.errors * ratio) || isSignificant(after.slow, slowMin, before.slow * ratio);
 }
 
 function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limits): Conclusion {

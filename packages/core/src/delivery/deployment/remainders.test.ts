@@ -82,3 +82,20 @@ it("one client whom both releases fail does not make them unhealthy, but two do"
   expect(verdictOf(trafficOf(sent(9_000, 9_000), sent(600, 60)))).toBe("stable-unhealthy");
   expect(verdictOf(trafficOf(sent(9_000, 9_000)))).toBe("stable-unhealthy");
 });
+
+it.each([
+  ["fails", { errors: 500 }, { errors: 1_000 }],
+  ["delays", { latency: noTraffic.latency.with(latencyBucket(900), 500).with(latencyBucket(4), 500) }, { latency: taking(900) }],
+])("a client whom the candidate %s more often is not left out, because it may be a proxy", (_, before, after) => {
+  const stable = trafficOf({ ...served, ...before }, sent(60));
+  const candidate = trafficOf({ ...served, ...after }, sent(60));
+  const strict = { ...limits, maxLatencyMs: 100 };
+  expect(evaluateCandidate(stable, candidate, strict).verdict).toBe("stable-unhealthy");
+  expect(evaluateCandidate(stable, candidate, { ...strict, ignoresSingleClient: true }).verdict).toBe("fine");
+  expect(evaluateCandidate(stable, stable, strict).verdict).toBe("fine");
+});
+
+it("behind a balancer that hides the visitors, no client is left out of two unhealthy releases", () => {
+  const both = trafficOf(sent(9_000, 9_000), sent(600));
+  expect(evaluateCandidate(both, both, { ...limits, areVisitorsHidden: true }).verdict).toBe("stable-unhealthy");
+});
