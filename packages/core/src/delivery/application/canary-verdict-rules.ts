@@ -2,7 +2,7 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
-import { evaluateCandidate, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
+import { evaluateCandidate, littleTraffic, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
 import {
   advance,
   deployments,
@@ -57,6 +57,8 @@ export function evaluateStage(
   const judgement = evaluateCandidate(stable, candidate, limits);
   const { unconfirmed, ...counts } = judgement;
   if (unconfirmed === undefined || !ignoresSingleClient(deployment.row)) return judgement;
+  // The verdict against the candidate came before the check of `minRequests`.
+  if (candidate.requests < limits.minRequests) return { ...counts, ...littleTraffic(candidate.requests, limits) };
   return { ...counts, verdict: "fine", why: "it may be worse for one client, whose requests do not count" };
 }
 

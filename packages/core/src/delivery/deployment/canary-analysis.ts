@@ -94,6 +94,11 @@ const unconfirmed: Conclusion = {
   why: "it is worse, but perhaps only for one client: neither other clients nor the entrance's own requests confirm it",
 };
 
+export const littleTraffic = (requests: number, { minRequests }: Limits): Conclusion => ({
+  verdict: "little-traffic",
+  why: `${requests} of the ${minRequests} requests that it needs`,
+});
+
 const isAgainst = ({ verdict }: Conclusion): boolean => gravity[verdict] > 0;
 
 /** Whether a verdict against the candidate lacks only a second client. An entrance can be that client (routing/release-probe.ts). */
@@ -200,8 +205,7 @@ function compareSides(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
   const begun = countBegun(candidateTraffic);
   if (isSignificant(hung, errorsMin, toleratedHung(stableTraffic, begun, limits)))
     return conclude("worse", `${hung} of ${begun} requests have got no answer`);
-  if (requests < limits.minRequests)
-    return conclude("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
+  if (requests < limits.minRequests) return { ...littleTraffic(requests, limits), stable, candidate, slowMs };
   if (exceedsLimits(stableTraffic, limits) && exceedsLimits(candidateTraffic, limits))
     return conclude("stable-unhealthy", "both sides are beyond the blueprint's limits");
   return conclude("fine", `${errors} of ${requests} requests failed`);

@@ -133,6 +133,16 @@ it.each([
   expect(site.deployment("web.2").state).toBe(state);
 });
 
+it("with ignore_single_client, a step still needs min_requests", async () => {
+  const site = await servingSite();
+  site.hasOneClient = true;
+  site.requestsPerS = 0.2;
+  const keys = 'deployment = { ignore_single_client = true, steps = [{ percent = 50, observe = "2m" }] }';
+  await site.deploy(serviceText(2, keys, "1"), "canary");
+  await site.pass(7 * 60_000);
+  expect(site.deployment("web.2")).toMatchObject({ step: 1, waitsFor: "little-traffic" });
+});
+
 it("ignore_single_client needs feature level 8", () => {
   const site = siteAtLevel(7);
   expect(site.refusal(site.command(serviceText(1)))).toBe("accepted");
