@@ -409,6 +409,7 @@ const entries = [
   ["DeploymentAdvanced", { noun: "deployment", times: [] }],
   ["DeploymentCountersNoted", { noun: "deployment", times: [] }],
   ["DeploymentJudged", { noun: "deployment", times: [] }],
+  ["DeploymentStandInChanged", { noun: "deployment", times: [] }],
   ["DeploymentForgotten", { noun: "deployment", times: [] }],
   ["DashboardLinkCreated", { noun: "dashboard", times: ["notAfter", "until"] }],
   ["DashboardSessionOpened", { noun: "dashboard", times: ["until"] }],

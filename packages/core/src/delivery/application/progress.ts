@@ -1,5 +1,5 @@
 /** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `canary-verdict-rules.ts`. */
-import { advance, deployments, isLastStep, isWithheld, stepOf, type Deployment } from "../deployment/state.ts";
+import { advance, deployments, isLastStep, isSuspended, isWithheld, stepOf, type Deployment } from "../deployment/state.ts";
 import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -25,7 +25,7 @@ import {
 } from "./candidate-health.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
-import { findSuspensionDeadline } from "./suspension-deadline.ts";
+import { findSuspensionDeadline, recordStandIn } from "./suspension-deadline.ts";
 import { hasOnly } from "./workload-plan.ts";
 
 /** Longer than a dead entrance takes to count as lost. */
@@ -125,11 +125,12 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   waiting(s) {
     const { waiting, since, rollout, reason: why } = s.deployment.row;
     if (waiting?.for === "proxy-behind") return confirmation(s);
-    const expiresAt = findSuspensionDeadline(s.world, s.sides);
+    const expiresAt = findSuspensionDeadline(s.world, s.sides, s.now);
     if (expiresAt !== undefined && s.isDue(expiresAt)) {
-      const reason = `nobody promoted it within ${(expiresAt - since) / 1_000} s after it was ${why}`;
+      const reason = `nobody promoted it within ${Math.round((expiresAt - since) / 1_000)} s after it was ${why}`;
       return [advance(s.deployment, "suspension-expired", "rolling-back", { reason })];
     }
+    if (isSuspended(s.deployment.row)) return recordStandIn(s.deployment, s.sides);
     if (waiting?.for !== "gate" || rollout.gateMs === null || !s.isDue(since + rollout.gateMs)) return undefined;
     return [
       advance(s.deployment, "gate-expired", "rolling-back", { reason: `nobody approved it within ${rollout.gateMs / 1_000} s` }),

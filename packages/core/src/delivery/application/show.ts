@@ -172,7 +172,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
   const rollsBackAt = isHindered
     ? preparationDeadline(world, candidate, deployment.row, now).at
-    : candidate && findSuspensionDeadline(world, sides);
+    : candidate && findSuspensionDeadline(world, sides, now);
   return {
     ...summarise(service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),

@@ -46,6 +46,13 @@ export const DeploymentAdvanced = defineEvent({
 /** The proxies' counters at the start of a stage, from which any leader goes on counting. */
 export const DeploymentCountersNoted = defineEvent({ ...first, type: "DeploymentCountersNoted", fields: { readings: Readings } });
 export const DeploymentJudged = defineEvent({ ...first, type: "DeploymentJudged", fields: Judgement.fields });
+/** A suspended candidate has begun or ceased to serve visitors, because the stable release lacks instances or has them again. */
+export const DeploymentStandInChanged = defineEvent({
+  v: 1,
+  level: 8,
+  type: "DeploymentStandInChanged",
+  fields: { isServing: Schema.Boolean },
+});
 export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
 
 export const deploymentEvents = [
@@ -53,6 +60,7 @@ export const deploymentEvents = [
   DeploymentAdvanced,
   DeploymentCountersNoted,
   DeploymentJudged,
+  DeploymentStandInChanged,
   DeploymentForgotten,
 ];
 export type DeploymentEvent = EventOf<(typeof deploymentEvents)[number]>;

@@ -29,6 +29,8 @@ export interface Suspension {
   readonly retries: number;
   /** A person has promoted it. */
   readonly isOverruled: boolean;
+  /** Since when the candidate has served visitors in spite of the suspension. Absent while it serves none. */
+  readonly servesSince?: number;
 }
 
 export interface TimelineEntry {
@@ -170,6 +172,11 @@ export function evolveDeployment(
       const { type: _type, v: _v, id: _id, ...judgement } = event;
       const timeline = noted({ what: judgement.verdict, step: row.step, text: judgement.why, judgement });
       return { ...row, stage: row.stage && { ...row.stage, judged: { ...judgement, at } }, timeline };
+    }
+    case "DeploymentStandInChanged": {
+      if (row.suspension === undefined) return row;
+      const { servesSince: _servesSince, ...suspension } = row.suspension;
+      return { ...row, suspension: event.isServing ? { ...suspension, servesSince: at } : suspension };
     }
     case "DeploymentForgotten":
       return undefined;

@@ -235,6 +235,27 @@ it("a rolling release that cannot return its traffic is rolled back at the deadl
   expect(site.deployment("web.2").state).toBe("rolling-back");
 });
 
+it("a suspended rolling release gets the whole deadline each time that it stands in for an old instance", async () => {
+  const site = await deployForOneVisitor("0.5", 0, "rolling");
+  const setOldHealth = (health: "healthy" | "unhealthy") => {
+    site.reportOf = ({ row }) => (row.workload === "web-r1" && row.slot === "0" ? { health } : {});
+  };
+  await site.pass(12 * 60_000);
+  setOldHealth("unhealthy");
+  await site.pass(60_000);
+  expect(site.deployment("web.2")).toMatchObject({ isSuspended: true, split: 2_500 });
+  setOldHealth("healthy");
+  await site.pass(12 * 60_000);
+  expect(site.deployment("web.2")).toMatchObject({ isSuspended: true, rollsBackAt: null });
+  setOldHealth("unhealthy");
+  await site.pass(60_000);
+  site.changeLeader();
+  await site.pass(8 * 60_000);
+  expect(site.deployment("web.2").rollsBackAt).toBeCloseTo(site.clock.now() + 60_000, -3);
+  await site.pass(61_000);
+  expect(site.deployment("web.2").reason).toMatch(/^nobody promoted it/);
+});
+
 it("a commit whose release stays suspended has failed, until a person promotes the release", async () => {
   const site = new Site();
   site.hasOneClient = true;

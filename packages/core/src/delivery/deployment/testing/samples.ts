@@ -6,6 +6,7 @@ import {
   DeploymentForgotten,
   DeploymentJudged,
   DeploymentRequested,
+  DeploymentStandInChanged,
 } from "../events.ts";
 
 export const samples = [
@@ -27,5 +28,6 @@ export const samples = [
     candidate: { requests: 180, errors: 9, slow: 2, p95Ms: 20 },
     slowMs: 20,
   }),
+  DeploymentStandInChanged.of("web.2", { isServing: true }),
   DeploymentForgotten.of("web.2", {}),
 ];
