@@ -5,6 +5,8 @@ export const snapshotNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
 export const backupsListedMax = 200;
 /** One entry of the log requests the jobs of all volumes of a set. */
 export const setVolumesMax = 200;
+/** The volumes of nodes that one label of a set names. A receipt lists up to twice `backupsListedMax` labels, and must fit a frame. */
+export const labelVolumesMax = 8;
 export const snapshotsMax = 100;
 export const othersMax = 20;
 export const faultCharsMax = 600;

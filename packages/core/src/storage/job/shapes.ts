@@ -11,6 +11,7 @@ import {
   backupsListedMax,
   excludedMax,
   faultCharsMax,
+  labelVolumesMax,
   othersMax,
   setVolumesMax,
   snapshotNamePattern,
@@ -132,8 +133,8 @@ export const SetLabel = Schema.Struct({
   inStep: Schema.Boolean,
   /** Its application's name then. A new cluster may give the volume's id to another application. */
   application: optional(text(64)),
-  /** A digest of the id of each volume of `per_node` that the set had a job for. Absent if there was none. Feature level 8. */
-  nodeVolumes: optional(listOf(hex(8, 8), setVolumesMax)),
+  /** Digests of the ids of some other volumes of `per_node` that the set had a job for. A reader joins those of all parts. Feature level 8. */
+  nodeVolumes: optional(listOf(hex(8, 8), labelVolumesMax)),
 });
 export type SetLabel = typeof SetLabel.Type;
 

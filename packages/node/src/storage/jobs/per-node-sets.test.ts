@@ -1,6 +1,7 @@
 /** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { formatSetRestorePlan } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import type { VolumeJob } from "@aether/core/internal/storage/job/state";
 import { describe, expect, it } from "vitest";
@@ -98,6 +99,63 @@ describe("a backup whose upload from one node has failed", () => {
     const { site, backup } = await withFailedUpload();
     await site.contact("a1", "lost");
     expectIncomplete(site, backup);
+  });
+});
+
+describe("a backup of many nodes", () => {
+  const nodes = Array.from({ length: 20 }, (_, number) => `n${number + 10}`);
+
+  async function backedUpPool(): Promise<Shop> {
+    const site = await deployed();
+    for (const node of nodes) await addNode(site, node);
+    await site.deploy(blueprint() + logs.replace('"a3"', [...nodes, "a3"].map((node) => `"${node}"`).join(", ")));
+    await site.pass(60_000);
+    await site.backUp();
+    return site;
+  }
+
+  async function withFailedUploads(isFailing: (volume: string) => boolean): Promise<Shop> {
+    const site = await backedUpPool();
+    await site.pass(1_000);
+    await site.order("BackUpApplication", "shop");
+    await site.prepare();
+    await site.reportAll(site.open("backup"), { reached: "captured" });
+    expect(listSpools(site.open("backup"))).toHaveLength(21);
+    await site.upload(site.open("backup").filter(({ row }) => !isFailing(row.volume)));
+    await site.reportAll(site.open("backup"), { outcome: { fault: "no route" } });
+    await site.finishUpkeep();
+    return site;
+  }
+
+  it("has labels that do not grow with them", async () => {
+    const site = await backedUpPool();
+    for (const { volume } of site.sets().volumes)
+      expect(catalogOf(site.world, volume).backups[0]?.set?.nodeVolumes).toHaveLength(8);
+  });
+
+  it("stays whole when one node is replaced by another", async () => {
+    const site = await backedUpPool();
+    await site.order("RevokeAgent", "n20");
+    await addNode(site);
+    expect(site.sets().volumes.map(({ volume }) => volume)).toContain("logs.a3.spool");
+    expect(site.sets().backups).toMatchObject([{ missing: [] }]);
+  });
+
+  it.for(["logs.a1.spool", "logs.n20.spool", "logs.n29.spool"])("names %s if its upload has failed", async (failed) => {
+    const site = await withFailedUploads((volume) => volume === failed);
+    for (const service of [undefined, "logs"])
+      expect(site.sets(service).backups).toMatchObject([{ missing: [] }, { missing: [failed] }]);
+  });
+
+  it("is incomplete if the uploads of all nodes have failed", async () => {
+    const site = await withFailedUploads((volume) => volume.startsWith("logs."));
+    expect(site.sets().backups[1]?.missing).toContain("logs.a1.spool");
+  });
+
+  it("stays incomplete while the failed node and all others are away", async () => {
+    const site = await withFailedUploads((volume) => volume === "logs.n20.spool");
+    for (const node of nodes) await site.contact(node, "lost");
+    expect(site.sets().backups).toMatchObject([{ missing: [] }, { missing: ["logs.n20.spool"] }]);
   });
 });
 

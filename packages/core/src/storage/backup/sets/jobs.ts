@@ -28,10 +28,9 @@ export function requestBackups(
   dueAt: number | null,
 ): readonly DomainEvent[] {
   const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
-  const nodeVolumes = nodeVolumesField(members);
   return members.map((member) => {
     const inStep = paused.length > 1 && paused.includes(member);
-    return requestJob(world, member, { id, inStep, ...nodeVolumes }, { kind: "backup" }, dueAt);
+    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member) }, { kind: "backup" }, dueAt);
   });
 }
 

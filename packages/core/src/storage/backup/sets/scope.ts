@@ -11,7 +11,7 @@ import type { Workload } from "../../../workloads/placement/instances.ts";
 import { isReader, slotOf, volumeIdOf } from "../../../workloads/spec/storage.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";
-import { setVolumesMax } from "../../job/limits.ts";
+import { labelVolumesMax, setVolumesMax } from "../../job/limits.ts";
 import type { Backup, SetLabel } from "../../job/shapes.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
@@ -136,9 +136,17 @@ export function scopeOfVolume(world: World, volume: string): Scope | undefined {
   return application === undefined ? undefined : { application, service: spec?.service };
 }
 
-/** Every part of a set carries this, so the others tell of a part that was never made. Digests keep 200 labels within one entry. */
-export function nodeVolumesField(members: readonly Member[]): Pick<SetLabel, "nodeVolumes"> {
-  const nodeVolumes = members.flatMap(({ volume, isOfNode }) => (isOfNode === true ? digestOfVolume(volume) : []));
+/**
+ * For the label of `part`: the volumes of nodes that stand before and after it in `members`, or the first ones if it is no node's volume.
+ * So a part that was never made is named by its neighbours, also within one service, and no label grows with the number of nodes.
+ * A count would not do: it cannot tell a failed upload from a node that has replaced another since.
+ */
+export function nodeVolumesField(members: readonly Member[], part: Member): Pick<SetLabel, "nodeVolumes"> {
+  const ofNodes = members.filter(({ isOfNode }) => isOfNode === true).map(({ volume }) => volume);
+  const others = ofNodes.filter((volume) => volume !== part.volume);
+  const centredStart = ofNodes.indexOf(part.volume) - labelVolumesMax / 2;
+  const start = Math.max(0, Math.min(centredStart, others.length - labelVolumesMax));
+  const nodeVolumes = others.slice(start, start + labelVolumesMax).map(digestOfVolume);
   return nodeVolumes.length === 0 ? {} : { nodeVolumes };
 }
 
@@ -168,7 +176,10 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
   const labelled = [...members, ...unfilled].flatMap((member) =>
     listParts(member.volume).flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set })),
   );
-  const setsOfAbsent = new Map(absent.map(({ volume }) => [volume, new Set(listParts(volume).map(({ set }) => set?.id))]));
+  const labelsOfAbsent = absent.flatMap(({ volume }) =>
+    listParts(volume).flatMap(({ set }) => (set === undefined ? [] : { volume, ...set })),
+  );
+  const absentPartsBySet = Map.groupBy(labelsOfAbsent, ({ id }) => id);
   const sets = Array.from(
     Map.groupBy(labelled, ({ id }) => id),
     ([id, parts]): KnownSet<Part> => {
@@ -180,11 +191,10 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
       );
       const isAddedSince = ({ volume, owner }: Member): boolean =>
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
-      // An agent of 0.7.0 does not write this part of the label into the repository.
-      const asked = parts.find(({ nodeVolumes }) => nodeVolumes !== undefined)?.nodeVolumes;
-      const wasAsked = ({ volume, isOfNode }: Member): boolean =>
-        isOfNode !== true || asked?.includes(digestOfVolume(volume)) === true;
-      const hasPart = ({ volume }: Member): boolean => backups.has(volume) || setsOfAbsent.get(volume)?.has(id) === true;
+      const absentParts = absentPartsBySet.get(id) ?? [];
+      const asked = new Set([...parts, ...absentParts].flatMap(({ nodeVolumes = [] }) => nodeVolumes));
+      const wasAsked = ({ volume, isOfNode }: Member): boolean => isOfNode !== true || asked.has(digestOfVolume(volume));
+      const hasPart = ({ volume }: Member): boolean => backups.has(volume) || absentParts.some((part) => part.volume === volume);
       const missing = [...members, ...absent]
         .filter((member) => !hasPart(member) && wasAsked(member) && !isAddedSince(member))
         .map(({ volume }) => volume);

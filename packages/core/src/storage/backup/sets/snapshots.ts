@@ -56,8 +56,10 @@ function decideSnapshot(world: World, command: SnapshotCommand, context: DecideC
   const refusal = captureRefusal(world, context, name, members, task);
   if (refusal !== null) return refusal;
   const id = setIdOf(context.bits);
-  const label = { id, inStep: true, ...nodeVolumesField(members) };
-  const events = members.map((member) => requestJob(world, member, label, task, null));
+  const events = members.map((member) => {
+    const label = { id, inStep: true, ...nodeVolumesField(members, member) };
+    return requestJob(world, member, label, task, null);
+  });
   return { events, answer: { id, jobs: events.map((event) => event.id) } };
 }
 

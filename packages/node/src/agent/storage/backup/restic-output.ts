@@ -1,7 +1,7 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { setVolumesMax } from "@aether/core/internal/storage/job/limits";
+import { labelVolumesMax } from "@aether/core/internal/storage/job/limits";
 import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { hideSecrets } from "@aether/core/internal/kernel/text/hide-secrets";
@@ -72,7 +72,7 @@ export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {
   const nodeVolumes = tags
     .get("set-node-volumes")
     ?.match(/[0-9a-f]{8}/g)
-    ?.slice(0, setVolumesMax);
+    ?.slice(0, labelVolumesMax);
   const set = {
     id,
     instances: asCount(Number(tags.get("set-instances"))),
