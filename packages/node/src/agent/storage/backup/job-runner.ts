@@ -28,6 +28,7 @@ import { backUp, backupSnapshot } from "./backup.ts";
 import { runAfterHook } from "./hooks.ts";
 import { arrivingBy, writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
+import { fitIntoFrame } from "./outcome-size.ts";
 import { noteKeptData } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { Restic } from "./restic.ts";
@@ -118,8 +119,9 @@ export class JobRunner {
 
   /** Never rejects. */
   async run(slots: Slots): Promise<void> {
-    const outcome = this.#record?.outcome ?? (await this.#inTurn(slots));
-    if (this.#isClosed && outcome.fault !== undefined) return;
+    const whole = this.#record?.outcome ?? (await this.#inTurn(slots));
+    if (this.#isClosed && whole.fault !== undefined) return;
+    const outcome = fitIntoFrame(whole);
     // On a full disk the report matters more than the record.
     await this.#save({ outcome }).catch(() => undefined);
     this.#set({ outcome });
