@@ -67,7 +67,7 @@ export function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: s
   if (earlier.every(({ tags }) => tags.has("empty"))) return;
   if (vm === undefined) job.outcome.backups = listed(earlier);
   const restore = vm === undefined ? `volume restore ${volume}` : `workload restore ${vm.instance}`;
-  const goOn = vm === undefined ? `volume backup ${volume}` : `workload backup create ${vm.instance}`;
+  const goOn = vm === undefined ? `volume backup create ${volume}` : `workload backup create ${vm.instance}`;
   throw new Error(
     `${volume} began empty, and the repository has backups of an earlier one, so the schedule waits; ` +
       `to get that data back: aether ${restore}; to go on with the new: aether ${goOn}`,
