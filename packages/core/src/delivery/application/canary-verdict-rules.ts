@@ -20,6 +20,7 @@ import type { TrafficReading } from "../routing/traffic.ts";
 import type { World } from "../../kernel/world.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
 import type { BothSides } from "../routing/release-probe.ts";
+import { measuredSince } from "./stage-start.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -62,13 +63,17 @@ export function evaluateStage(
   return { ...counts, verdict: "fine", why: "it may be worse for one client, whose requests do not count" };
 }
 
-export const stageLimits = (world: World, { row }: Deployment, now: number): Limits => ({
-  ...evaluationLimits(row, now),
-  areVisitorsHidden: mayHideVisitors(world),
-  ...(ignoresSingleClient(row) && { ignoresSingleClient: true }),
-  // That verdict was found only with a second client or a probe.
-  isReproduced: row.stage?.judged?.verdict === "worse",
-});
+export function stageLimits(world: World, deployment: Deployment, now: number): Limits {
+  const { row } = deployment;
+  return {
+    ...evaluationLimits(row, now),
+    elapsedMs: now - measuredSince(world, deployment),
+    areVisitorsHidden: mayHideVisitors(world),
+    ...(ignoresSingleClient(row) && { ignoresSingleClient: true }),
+    // That verdict was found only with a second client or a probe.
+    isReproduced: row.stage?.judged?.verdict === "worse",
+  };
+}
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {

@@ -1,5 +1,6 @@
 /** The leader's controller of canary analysis: it reads the proxies' counters for each deployment with traffic. core's rules evaluate them. */
 import { stageEnd } from "@aether/core/internal/delivery/application/canary-verdict-rules";
+import { awaitsInstances } from "@aether/core/internal/delivery/application/stage-start";
 import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/deployment/commands";
 import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -53,6 +54,7 @@ export const canaryAnalysisController = (ports: {
       async reconcile(_wakeup, now) {
         const measured = world
           .by(deployments, "measured", "")
+          .filter((deployment) => !awaitsInstances(world, deployment))
           .map((deployment) => ({ deployment, watch: ensureWatch(deployment) }));
         watches = new Map(measured.map(({ deployment, watch }) => [deployment.id, watch]));
         const due = measured.filter(({ deployment, watch }) => dueAt(deployment, watch) <= now);

@@ -52,6 +52,8 @@ export class Site extends Market {
   readonly busy = new Set<string>();
   readonly #tables = new Map<string, Routing>();
   readonly #counts = new Map<string, SideReading>();
+  /** By side: the requests that no instance took. They are errors, but no client's. */
+  readonly #unserved = new Map<string, number>();
   /** Requests that are still to be answered. */
   #waiting: { routing: string; side: string; requests: number; dueAt: number; latencyMs: number }[] = [];
 
@@ -177,9 +179,14 @@ export class Site extends Market {
     }
   }
 
-  #visit(routing: string, { name: side, weight }: Routing["sides"][number]): void {
+  #visit(routing: string, { name: side, weight, instances }: Routing["sides"][number]): void {
     const fault = this.sharedFault ?? this.world.get(workloads, side)?.row.spec.template.environment["FAULT"];
     const asked = (this.requestsPerS * (tickMs / 1_000) * weight) / 10_000;
+    if (instances.length === 0) {
+      this.#unserved.set(side, (this.#unserved.get(side) ?? 0) + asked);
+      this.#count(routing, side, asked, 4, { errors: asked });
+      return;
+    }
     const latencyMs = 1_000 * Number(/^(\d+)s$/.exec(fault ?? "")?.[1] ?? 0);
     if (latencyMs > 0) this.#waiting.push({ routing, side, requests: asked, dueAt: this.clock.now() + latencyMs, latencyMs });
     const hanging = fault === "hangs" ? asked / 5 : 0;
@@ -212,7 +219,8 @@ export class Site extends Market {
     if (!this.hasOneClient) return readings;
     return readings.map((each) => {
       const { requests, errors, latency, waiting } = each;
-      return { ...each, clients: [{ requests, errors, latency, hung: waiting }] };
+      const unserved = Math.floor(this.#unserved.get(each.side) ?? 0);
+      return { ...each, clients: [{ requests, errors: errors - unserved, latency, hung: waiting }] };
     });
   }
 }

@@ -1,0 +1,36 @@
+/** Services that one blueprint releases together. */
+import { describe, expect, it } from "vitest";
+import { serviceText, servingSite, type Site } from "./testing/site.ts";
+
+const statesOf = (site: Site) => ["web.2", "api.2"].map((id) => site.deployment(id).state);
+
+describe("a stopped service in its sibling's hold", () => {
+  async function deployWhileStopped(fault: string, webKeys = "") {
+    const api = (release: number) => serviceText(release, 'deployment = { hold = "5m" }', "0", "api");
+    const site = await servingSite(serviceText(1, webKeys) + api(1));
+    await site.order("StopService", "web");
+    await site.deploy(serviceText(2, webKeys, fault) + api(2));
+    await site.pass(2 * 60_000);
+    return site;
+  }
+
+  it("is not rolled back for the visitors whom it turns away", async () => {
+    const site = await deployWhileStopped("0");
+    await site.pass(4 * 60_000);
+    expect(statesOf(site)).toEqual(["completed", "completed"]);
+  });
+
+  it.each([
+    ["good", "0", "completed"],
+    ["slow but allowed", "3s", "completed"],
+    ["failing", "0.5", "rolled-back"],
+  ])("is measured from when the entrance has its instances, whose answers are %s", async (_, fault, state) => {
+    const site = await deployWhileStopped(fault, 'deployment = { max_latency = "5s" }');
+    site.isLate = true;
+    await site.order("StartService", "web");
+    await site.pass(5_000);
+    site.isLate = false;
+    await site.pass(4 * 60_000);
+    expect(statesOf(site)).toEqual([state, state]);
+  });
+});
