@@ -22,7 +22,7 @@ describe("a stopped service in its sibling's hold", () => {
 
   it.each([
     ["good", "0", "completed"],
-    ["slow but allowed", "3s", "completed"],
+    ["slow but allowed", "4s", "completed"],
     ["failing", "0.5", "rolled-back"],
   ])("is measured from when the entrance has its instances, whose answers are %s", async (_, fault, state) => {
     const site = await deployWhileStopped(fault, 'deployment = { max_latency = "5s" }');
