@@ -23,6 +23,7 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const bench = new OperationBench(names);
   bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
   const trials: string[] = [];
+  const carried: { instances: () => readonly object[]; entrances: readonly object[] } = { instances: () => [], entrances: [] };
   bench.answer = (node, { step }) => {
     if (step !== "trial") return { outcome: "done" };
     const why = failures[node]?.[trials.filter((one) => one === node).length];
@@ -40,6 +41,8 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
       const [open] = bench.world.by(operations, "is", "open");
       return { operation: open === undefined ? null : { id: open.id, release } };
     }
+    if (path === "/v1/entrances") return { entrances: carried.entrances };
+    if (path.endsWith("/instances")) return { instances: carried.instances() };
     if (method === "PUT") return submit({ type: UpgradeAgents.type, id, ...body });
     if (path.endsWith("/resume")) return submit({ type: "ResumeOperation", id, ...body });
     if (path.endsWith("/cancel")) return submit({ type: "CancelOperation", id });
@@ -53,6 +56,7 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const goal = { featureLevel: 8, release, bundles: [], back: false, withinMs: 60_000 };
   return {
     bench,
+    carried,
     nodes,
     trials,
     upgrade: { ...goal, shell, progress, connection: { api: { call, bytes } } } as unknown as AgentUpgrade,
@@ -68,6 +72,37 @@ it("lets an agent try again that has only missed a deadline, and goes on with th
 it("stops at an agent that is late three times, and says why", async () => {
   const { trials, upgrade } = fleet({ a1: [notHeard, notHeard, notHeard], a2: [] });
   await expect(upgradeAgents(upgrade)).rejects.toThrow("a1: the cluster has not heard it for 10 s");
+  expect(trials).toEqual(["a1", "a1", "a1"]);
+});
+
+const singleton = { name: "db.0", whenCutOff: "stop", state: "running", since: 0 };
+
+it.each(["running", "restarting", "unknown"])(
+  "does not try again after a trial has stopped a singleton, now %s",
+  async (state) => {
+    const { bench, carried, trials, upgrade } = fleet({ a1: [notHeard] });
+    carried.instances = () => [{ ...singleton, state, since: state === "unknown" ? 0 : bench.now }];
+    await expect(upgradeAgents(upgrade)).rejects.toMatchObject({ hint: expect.stringContaining("aether node drain a1") });
+    expect(trials).toEqual(["a1"]);
+  },
+);
+
+it("does not try again on a node with a virtual address", async () => {
+  const { carried, trials, upgrade } = fleet({ a1: [hangs] });
+  carried.entrances = [{ node: "a1", settings: { virtual: { address: "192.0.2.1" } } }];
+  await expect(upgradeAgents(upgrade)).rejects.toMatchObject({ hint: expect.stringContaining("aether node drain a1") });
+  expect(trials).toEqual(["a1"]);
+});
+
+it("tries again beside a plain entrance, instances that need no lease, and a singleton that has kept running", async () => {
+  const { bench, carried, trials, upgrade } = fleet({ a1: [notHeard, notHeard] });
+  carried.entrances = [
+    { node: "a1", settings: {} },
+    { node: "a2", settings: { virtual: { address: "192.0.2.1" } } },
+  ];
+  const restarting = () => ({ state: "restarting", since: bench.now });
+  carried.instances = () => [singleton, restarting(), { ...restarting(), whenCutOff: "run" }];
+  await upgradeAgents(upgrade);
   expect(trials).toEqual(["a1", "a1", "a1"]);
 });
 

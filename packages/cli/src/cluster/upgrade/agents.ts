@@ -8,9 +8,10 @@ import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { AgentUpgradeOrder } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import { isMissedDeadline } from "@aether/node/internal/agent/maintenance/upgrade/trial-evaluator";
-import { clientOf, once } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
+import { readCarried } from "../../base/placement/read.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -152,12 +153,13 @@ async function cancelOperation({ connection }: AgentUpgrade, id: string): Promis
   }
 }
 
-/** Follows the operation to its end. Agents that were only late try again. */
+/** Follows the operation to its end. Agents that have only missed a deadline try again, unless that is a risk to their node's work. */
 async function followUpgrade({ connection, shell, progress }: AgentUpgrade, id: string): Promise<void> {
   progress.end();
   let ended = await watchOperation(connection.api, id, shell);
   for (let late = findLateAgents(ended); late.length > 0; late = findLateAgents(ended)) {
-    shell.err(`${someNames(late)}: the new agent was too slow, as on a busy machine; trying again\n`);
+    await requireHarmlessRetry(connection.api, ended, late);
+    shell.err(`${someNames(late)}: the new agent missed a deadline (a busy machine, or a faulty release); trying again\n`);
     await clientOf(connection.api).operations.resume(id, once({ body: { failed: "retry" } as const }));
     ended = await watchOperation(connection.api, id, shell);
   }
@@ -171,6 +173,26 @@ function findLateAgents({ state, counts, targets }: OperationAnswer): readonly s
   if (state !== "rolled-back" || counts.failed > 0) return [];
   const late = targets.filter((one) => one.state === "rolled-back" && isMissedDeadline(one.why) && one.retries + 1 < trialsMax);
   return late.length === counts["rolled-back"] ? late.map(({ node }) => node) : [];
+}
+
+/**
+ * A missed deadline can leave the old agent as little as 5 s to renew its lease. On a machine that is too busy for that, every further trial
+ * would stop the singletons again. The cluster does not show whether a virtual address has moved meanwhile, so its node gets no second trial.
+ */
+async function requireHarmlessRetry(api: Api, operation: OperationAnswer, late: readonly string[]): Promise<void> {
+  const refusal = (node: string, risk: string): Failure => {
+    const hint = `if the machine is busy: aether node drain ${node}; then run this again. See also: aether operation show ${operation.id}`;
+    return new Failure(exit.failed, `${summaryText(operation)}; ${node} does not try again, because ${risk}`, hint);
+  };
+  const { entrances } = await clientOf(api).entrances.list();
+  for (const node of late) {
+    const hasVirtualAddress = entrances.some((entrance) => entrance.node === node && entrance.settings.virtual !== undefined);
+    if (hasVirtualAddress) throw refusal(node, "it could lose its virtual address");
+    const { instances } = await readCarried(api, node);
+    const singletons = instances.filter(({ whenCutOff }) => whenCutOff === "stop");
+    const disturbed = singletons.find(({ state, since }) => state !== "running" || since >= operation.requested.at);
+    if (disturbed !== undefined) throw refusal(node, `the trial may have stopped its singleton ${disturbed.name}`);
+  }
 }
 
 async function uploadBundles(u: AgentUpgrade, nodes: readonly AgentNode[]) {
