@@ -91,7 +91,9 @@ export async function pinnedSpec(
   for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b))) {
     const use = isSlow(source) ? [uploads, source.key, file.build, file.command, file.init, file.unpack] : [file.tenant];
     const nodes = source.from === "artifact" || [pool, file.processors];
-    const asked = [source.from, source.text, use, nodes, knownImages[source.key], unneededImages];
+    // A build is for the processor that its workload runs on. `buildImage` shares the builds that turn out to be the same.
+    const builtFor = source.from === "build" ? fullName : null;
+    const asked = [source.from, source.text, use, nodes, builtFor, knownImages[source.key], unneededImages];
     const found = await remembered(asked, () => pin(source));
     Object.assign(pinned, { [source.key]: found.content });
     onlyOn ??= found.onlyOn;
