@@ -1,10 +1,12 @@
 /** The steps of a fence that follow from the rows alone. */
 import { agents, isMonitored, agentLifecycle } from "../../cluster/agent/state.ts";
-import { isInherited } from "../../cluster/cluster/state.ts";
+import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
+import { isInherited, supports } from "../../cluster/cluster/state.ts";
 import { isNode, effectiveFenceLevels } from "../levels/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
+import { isAgentOnTrial } from "../../maintenance/agent-upgrade/state.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { hostKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolOf, poolRules } from "../../workloads/pool/state.ts";
@@ -64,12 +66,18 @@ export function hasNewMachine(world: World, node: string, { requested }: FenceRo
 function request(world: World, node: string, now: number): FenceEvent | null {
   const agent = world.get(agents, node)?.row;
   if ((agent?.contact !== "suspected" && agent?.contact !== "lost") || !needsProof(world, node)) return null;
-  const notBefore = now + poolRules(world, poolOf(world, agent.profile)).fenceAfterMs;
+  const { fenceAfterMs } = poolRules(world, poolOf(world, agent.profile));
+  const notBefore = now + Math.max(fenceAfterMs, trialDelayMs(world, node));
   return FenceRequested.of(node, { cause: "silence", because: "it is silent", incarnation: agent.incarnation, notBefore });
 }
 
+/** A trial and the old agent's return may keep a healthy node silent until it would be lost, so its fence waits that long. */
+function trialDelayMs(world: World, node: string): number {
+  return supports(world, "trialFenceDelay") && isAgentOnTrial(world, node) ? lostMs - suspectedMs : 0;
+}
+
 /** A host is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */
-function needsProof(world: World, node: string): boolean {
+export function needsProof(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || !isMonitored(agent)) return false;
   const host = hostKey(node, agent.incarnation);
