@@ -1,6 +1,11 @@
 import { expect, it } from "vitest";
+import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { StartUpgrade } from "../../cluster/upgrade/commands.ts";
+import { ReviewFences } from "../../fencing/fence/commands.ts";
+import { fences } from "../../fencing/fence/state.ts";
+import { FencingSet } from "../../fencing/levels/events.ts";
+import { memberOf } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
 import { CancelOperation } from "../operation/commands.ts";
@@ -67,6 +72,46 @@ it("the agent of a member with a singleton goes alone, and so does one of an ear
   const earlier = fleet(["n1", "n2", "n3"], 7);
   earlier.start();
   expect(groupsOnTrial(earlier.bench)).toEqual(["n1", "n2", "n3"]);
+});
+
+/** An instance that could run elsewhere, so that a fence is requested when its node is silent. */
+function placeMovable(bench: OperationBench, node: string): void {
+  const placement = { id: `web-${node}.0.5f3a9c1e`, node, incarnation: bench.agent(node).incarnation };
+  bench.world.apply([{ ...placementSamples[0]!, ...placement }]);
+}
+
+it("the agent of a member goes alone if its silence would make a fence switch the machine off", () => {
+  const { bench, start } = fleet(["n1", "n2", "n3"], 8);
+  for (const node of ["n1", "n2", "n3"]) placeMovable(bench, node);
+  start();
+  expect(groupsOnTrial(bench).map((group) => group.split(" ").length)).toEqual([1, 1, 1]);
+});
+
+it("the agents of members whose fences have no power switch go together", () => {
+  const { bench, start } = fleet(["n1", "n2", "n3"], 8);
+  for (const node of ["n1", "n2", "n3"]) {
+    placeMovable(bench, node);
+    const levels = [{ type: "lease", by: "epochs" }] as const;
+    bench.apply([FencingSet.of(node, { fencing: { levels, key: bench.agent(node).key, lock: null } })]);
+  }
+  start();
+  expect(groupsOnTrial(bench).map((group) => group.split(" ").length)).toEqual([1, 2]);
+});
+
+it.each([
+  ["trial", 8, lostMs - suspectedMs],
+  ["stage", 8, 5_000],
+  ["trial", 7, 5_000],
+])("the fence of a node that falls silent in the step %s, at level %i, waits %i ms", (silentStep, level, waitMs) => {
+  const { bench, start } = fleet(["a1"], level);
+  placeMovable(bench, "a1");
+  bench.answer = (_node, { step }) => (step === silentStep ? null : { outcome: "done" });
+  start();
+  bench.until(() => bench.nodes().includes(`a1 ${silentStep} on-duty`));
+  bench.contact("a1", "suspected");
+  bench.round();
+  bench.must(ReviewFences.of("a1", { names: ["a1"] }), memberOf("n1"));
+  expect(bench.world.get(fences, "a1")?.row.notBefore).toBe(bench.now + waitMs);
 });
 
 it("all agents stage the release while the members are upgraded, and none restarts", () => {

@@ -3,6 +3,8 @@ import * as Schema from "effect/Schema";
 import { agents, agentSupports } from "../../cluster/agent/state.ts";
 import { hasSingleton } from "../../cluster/member/removal-risks.ts";
 import { versionOf } from "../../cluster/upgrade/versions.ts";
+import { needsProof } from "../../fencing/fence/review.ts";
+import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { done, waiting, type Kind, type Step } from "../operation/kind.ts";
 import { orderStep } from "../operation/steps.ts";
@@ -48,10 +50,16 @@ export const agentUpgrade: Kind<AgentUpgradeOrder> = {
   title: ({ release, stageOnly }) => `agents ${stageOnly ? "fetch" : "to"} ${versionOf(release)}`,
   steps: [stage, trial],
   wayBack: [comeBack],
-  // Only a singleton that has lost its lease can make a watchdog or a fence reset the member's machine. An earlier agent allows its trial
-  // too little time to share a busy machine with another.
-  sparesMember: (world, node) => !hasSingleton(world, node) && agentSupports(world, node, "concurrentTrials"),
+  // An earlier agent allows its trial too little time to share a busy machine with another.
+  sparesMember: (world, node) => !canSilenceStopMachine(world, node) && agentSupports(world, node, "concurrentTrials"),
 };
+
+/** An agent on trial may be silent. A watchdog then resets the machine for a singleton, and a fence switches it off for any movable work. */
+function canSilenceStopMachine(world: World, node: string): boolean {
+  if (hasSingleton(world, node)) return true;
+  const hasPowerSwitch = effectiveFenceLevels(world, node).some(({ type }) => type !== "lease");
+  return hasPowerSwitch && needsProof(world, node);
+}
 
 /** Whether the agent's order names this artifact. */
 export const mayReadBundle = (world: World, node: string, digest: string): boolean =>
