@@ -13,3 +13,8 @@ it.each([
   const agent = new Agent(idlePorts() as AgentPorts, { name: "n1" } as AgentIdentity, view);
   expect(agent.contact.needsLease).toBe(needsLease);
 });
+
+it("an agent without a view does not claim that it needs no lease", () => {
+  const agent = new Agent(idlePorts() as AgentPorts, { name: "n1" } as AgentIdentity, emptyView);
+  expect(agent.contact.needsLease).toBe(true);
+});

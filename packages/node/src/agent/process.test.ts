@@ -10,16 +10,16 @@ import { emptyView } from "./link/view.ts";
 import type { AgentReleases } from "./maintenance/upgrade/ports.ts";
 import { AgentTrialEvaluator } from "./maintenance/upgrade/trial-evaluator.ts";
 import { NodeWork } from "./node-work.ts";
-import type { AgentIdentity } from "./ports.ts";
+import type { AgentIdentity, View } from "./ports.ts";
 import { AgentProcess } from "./process.ts";
 
 const release = "0.8.0+bbbbbbbbbbbb";
 
 /** The status of an agent on trial that is still opening its work, as on a busy machine. */
-async function statusWhileOpening(entrance: object) {
+async function statusWhileOpening(things: View["things"]) {
   const folder = agentFolder(mkdtempSync(join(tmpdir(), "aether-opening-")));
   await folder.saveIdentity({ name: "n1" } as AgentIdentity);
-  await folder.saveView({ ...emptyView, things: { "entrance/n1": entrance } });
+  await folder.saveView({ ...emptyView, things });
   vi.spyOn(folder, "keyOf").mockResolvedValue("");
   const begun = Promise.withResolvers<void>();
   const opened = Promise.withResolvers<NodeWork>();
@@ -43,5 +43,15 @@ it.each([
 ])("with the entrance %j, the trial of an agent that takes a lease's time to start is %s", async (entrance, verdict) => {
   // An agent of 0.7.0 hands over that it needs its lease for any entrance.
   const supervisor = new AgentTrialEvaluator(release, { heardAt: 1, hasReported: true, needsLease: true });
-  expect(supervisor.evaluate(await statusWhileOpening(entrance), leaseMs).v).toBe(verdict);
+  expect(supervisor.evaluate(await statusWhileOpening({ "entrance/n1": entrance }), leaseMs).v).toBe(verdict);
+});
+
+it.each([
+  ["no entrance", {}],
+  ["a virtual address", { "entrance/n1": { lasting: true, virtual: { address: "192.0.2.1" } } }],
+])("an agent with %s does not seem to hang while it opens its work", async (_, things) => {
+  const supervisor = new AgentTrialEvaluator(release, { heardAt: 1, hasReported: true, needsLease: true });
+  supervisor.evaluate(await statusWhileOpening(things), 1_000);
+  // A supervisor of 0.7.0 discards slow answers.
+  expect(supervisor.evaluate(null, 9_000).v).toBe("open");
 });

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import { hostCheckTopic, type HostReport } from "@aether/core/internal/maintenance/host-check/protocol";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./workloads/artifacts/cache.ts";
@@ -57,6 +58,7 @@ export class AgentProcess {
   /**
    * What the status says while the node's work is being opened. A supervisor of 0.7.0 gives a node with any entrance only the short time of
    * a lease, until the agent on trial says that it needs none. On a busy machine the work opens too late for that.
+   * Other nodes say nothing yet, because the first contact also starts the supervisor's 5 s limit for an agent that hangs.
    */
   #contactAtStart: Contact | undefined;
   #addresses: readonly string[];
@@ -121,7 +123,8 @@ export class AgentProcess {
     const watching = new DiskWatch(this.#folder, this.#host.log).run(served.signal);
     try {
       const view = await this.#storedView();
-      this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: dependsOnLease(view, identity.name) };
+      if (entrancesInView.has(view, identity.name) && !dependsOnLease(view, identity.name))
+        this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: false };
       return await this.#serve(identity, view);
     } finally {
       served.abort();

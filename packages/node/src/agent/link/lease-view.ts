@@ -6,11 +6,14 @@ import { placementsInView } from "@aether/core/internal/workloads/placement/view
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import type { View } from "../ports.ts";
 import { assignmentsOf } from "../workloads/tasks/view.ts";
+import { emptyView } from "./view.ts";
 
 export const hasLeasedWorkload = (view: View): boolean => assignmentsOf(view).some(({ template }) => needsLease(template));
 
 /** Whether a workload or an entrance of the node ends with its lease, or a virtual address moves. */
 export function dependsOnLease(view: View, node: string): boolean {
+  // An agent whose stored view was damaged does not know what its node runs.
+  if (view === emptyView) return true;
   const entrance = entrancesInView.get(view, node);
   // A lasting entrance serves without a lease. Counting it would halve the time that a busy node has for its restart.
   const hasLeasedEntrance = entrance !== undefined && (entrance.lasting !== true || entrance.virtual !== undefined);
