@@ -60,3 +60,23 @@ it("a workload that is planned again or removed during its auction keeps what th
   for (const entry of batch) queue.end(entry, "decided", 0);
   expect(queue.due(0, []).map(({ vacancies }) => vacancies)).toEqual([[vacancy("1")]]);
 });
+
+it("a failover that finds no room in a batch keeps its right to go ahead", () => {
+  const queue = new AuctionQueue();
+  const names = Array.from({ length: 8 }, (_, index) => `failover-${index}`);
+  queue.put(workload("old", 0), [vacancy("0")]);
+  for (const [index, name] of names.entries()) queue.put(workload(name, index + 1), [{ ...vacancy("0"), serial: 2 }]);
+  expect(names.flatMap(() => namesOf(holdBatch(queue, 1)))).toEqual(names);
+});
+
+it("a failover behind a more important workload that is always due cannot hold up the round for ever", () => {
+  const queue = new AuctionQueue();
+  queue.put(workload("hopeless", 1, 90), [vacancy("0")]);
+  queue.put(workload("failover", 2), [{ ...vacancy("0"), serial: 2 }]);
+  const served = new Array<string>();
+  for (let batch = 0; batch < 10; batch++) {
+    served.push(...namesOf(holdBatch(queue, 1)));
+    queue.capacityChanged();
+  }
+  expect(served).toContain("failover");
+});

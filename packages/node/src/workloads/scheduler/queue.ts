@@ -113,15 +113,16 @@ export class AuctionQueue {
     if (this.#round.size === 0) for (const entry of this.#allDue(now)) this.#round.add(entry);
     if (this.#round.size === 0) return [];
     const urgent = new Set([...this.#failovers].filter(({ dueAt }) => dueAt <= now));
-    for (const entry of urgent) if (--entry.urgentBatchesLeft === 0) this.#failovers.delete(entry);
     // A failover does not wait for the end of the round. More important workloads come with it, so that it cannot take their room.
     const lowest = [...urgent].reduce((least, entry) => Math.min(least, priorityOf(entry)), Infinity);
     const moreImportant = urgent.size === 0 ? [] : this.#allDue(now).filter((entry) => priorityOf(entry) > lowest);
     const holders = holding.flatMap((name) => this.#entries.get(name) ?? []);
     const urgencyOf = (entry: Queued): number => Number(urgent.has(entry));
-    return [...new Set([...holders, ...this.#round.head(max), ...urgent, ...moreImportant])]
+    const batch = [...new Set([...holders, ...this.#round.head(max), ...urgent, ...moreImportant])]
       .toSorted((a, b) => priorityOf(b) - priorityOf(a) || urgencyOf(b) - urgencyOf(a) || a.workload.index - b.workload.index)
       .slice(0, max);
+    this.#countUrgentBatch(batch, urgent);
+    return batch;
   }
 
   /** Returns how long its bids may take. A late node holds up all auctions, so later tries wait long only once in a period. */
@@ -142,6 +143,16 @@ export class AuctionQueue {
     this.#reschedule(entry, Math.min(entry.dueAt, againAt));
     // A preempting workload's tries start over, so that one late answer from the node of its victims does not preempt further instances.
     entry.tries = result === "preempting" ? 0 : entry.tries + 1;
+  }
+
+  /**
+   * A batch counts for the failovers that are in it. A batch that serves neither a failover nor the round counts for all of them, because
+   * the more important workloads that they bring along could otherwise fill every batch.
+   */
+  #countUrgentBatch(batch: readonly Queued[], urgent: ReadonlySet<Queued>): void {
+    const makesProgress = batch.some((entry) => urgent.has(entry) || this.#round.has(entry));
+    const counted = makesProgress ? batch.filter((entry) => urgent.has(entry)) : urgent;
+    for (const entry of counted) if (--entry.urgentBatchesLeft === 0) this.#failovers.delete(entry);
   }
 
   #allDue(now: number): readonly Queued[] {
