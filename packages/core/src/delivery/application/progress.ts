@@ -4,7 +4,7 @@ import { allows, type State } from "../deployment/transitions.ts";
 import { takenAlongReason } from "../deployment/joint-rollback.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { holdEnd, isInDoubt, siblingsHoldEnd, siblingsOf, waitsForSiblings } from "../deployment/siblings.ts";
+import { holdEnd, siblingsHoldEnd, siblingsOf } from "../deployment/siblings.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { findOwner } from "../../workloads/names/grant.ts";
@@ -23,6 +23,7 @@ import {
   stalledAt,
   unreadyDeadline,
 } from "./candidate-health.ts";
+import { mayStillFail, waitsForSiblings } from "./hold.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { findSuspensionDeadline, recordStandIn } from "./suspension-deadline.ts";
@@ -137,10 +138,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     ];
   },
 
-  holding({ world, service, sides, deployment, isDue }, candidate) {
-    const { ready, size } = candidate;
-    if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
-    if (isInDoubt(deployment.row) || (ready.length === 0 && size > 0)) return undefined;
+  holding({ world, service, sides, deployment, isDue }) {
+    if (mayStillFail(sides)) return undefined;
     const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment));
     return !waitsForSiblings(world, deployment) && isDue(endsAt)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")

@@ -10,11 +10,6 @@ export const siblingsOf = (world: World, { row }: Deployment): readonly Deployme
 export const isInDoubt = ({ stage }: DeploymentRow): boolean =>
   stage?.judged?.verdict === "worse" || stage?.judged?.unconfirmed !== undefined;
 
-/** It has done its part, and keeps its way back until all have come this far and none is in doubt. */
-export const waitsForSiblings = (world: World, deployment: Deployment): boolean =>
-  deployment.row.state === "holding" &&
-  siblingsOf(world, deployment).some(({ row }) => isInDoubt(row) || !["holding", "draining", "completed"].includes(phaseOf(row)));
-
 /** When the deployment's own hold is over. */
 export const holdEnd = ({ stage, since, rollout }: DeploymentRow): number => (stage?.since ?? since) + rollout.holdMs;
 

@@ -34,3 +34,30 @@ describe("a stopped service in its sibling's hold", () => {
     expect(statesOf(site)).toEqual([state, state]);
   });
 });
+
+describe("a service whose sibling has an unready instance at the end of the hold", () => {
+  const unready = { health: "unhealthy", message: "its readiness check failed" } as const;
+
+  async function deployWithUnreadyApi() {
+    const api = (release: number) => serviceText(release, 'deployment = { hold = "30s", healthy_within = "2m" }', "0", "api");
+    const site = await servingSite(serviceText(1) + api(1));
+    await site.deploy(serviceText(2) + api(2));
+    site.reportOf = ({ row }) => (row.workload === "api-r2" && row.slot === "0" ? unready : {});
+    await site.pass(60_000);
+    return site;
+  }
+
+  it("is rolled back with it", async () => {
+    const site = await deployWithUnreadyApi();
+    await site.pass(90_000);
+    expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
+  });
+
+  it("completes with it as soon as the instance recovers", async () => {
+    const site = await deployWithUnreadyApi();
+    expect(statesOf(site)).toEqual(["holding", "holding"]);
+    site.reportOf = () => ({});
+    await site.pass(2_000);
+    expect(statesOf(site)).toEqual(["completed", "completed"]);
+  });
+});
