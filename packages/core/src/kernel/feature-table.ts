@@ -216,7 +216,6 @@ export const featureTable = {
   findings: { level: 8, title: "findings with their onset, effect and remedies" },
   trafficRules: { level: 8, title: "alert rules on the errors and latency of services" },
   earlyStaging: { level: 8, title: "agents that fetch a release while the members are upgraded" },
-  trialFenceDelay: { level: 8, title: "fences that wait for an agent's trial" },
   concurrentTrials: { level: 8, agents: true, title: "upgrades of several members' agents at once" },
   retention: { level: 8, title: "limits of age and size for history and old builds" },
   diskProtection: { level: 8, agents: true, title: "disks that no folder volume may fill" },

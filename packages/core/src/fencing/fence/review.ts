@@ -1,7 +1,7 @@
 /** The steps of a fence that follow from the rows alone. */
 import { agents, isMonitored, agentLifecycle } from "../../cluster/agent/state.ts";
 import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
-import { isInherited, supports } from "../../cluster/cluster/state.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
 import { isNode, effectiveFenceLevels } from "../levels/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -73,7 +73,7 @@ function request(world: World, node: string, now: number): FenceEvent | null {
 
 /** A trial and the old agent's return may keep a healthy node silent until it would be lost, so its fence waits that long. */
 function trialDelayMs(world: World, node: string): number {
-  return supports(world, "trialFenceDelay") && isAgentOnTrial(world, node) ? lostMs - suspectedMs : 0;
+  return isAgentOnTrial(world, node) ? lostMs - suspectedMs : 0;
 }
 
 /** A host is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */

@@ -101,7 +101,7 @@ it("the agents of members whose fences have no power switch go together", () => 
 it.each([
   ["trial", 8, lostMs - suspectedMs],
   ["stage", 8, 5_000],
-  ["trial", 7, 5_000],
+  ["trial", 7, lostMs - suspectedMs],
 ])("the fence of a node that falls silent in the step %s, at level %i, waits %i ms", (silentStep, level, waitMs) => {
   const { bench, start } = fleet(["a1"], level);
   placeMovable(bench, "a1");
