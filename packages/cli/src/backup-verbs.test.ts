@@ -30,6 +30,7 @@ class Member {
   unfilled: readonly string[] = [];
   keptOfWal = kept;
   deadNode: string | undefined;
+  checksPlan: true | undefined;
   lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
@@ -67,7 +68,7 @@ class Member {
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
-      return { volumes, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null };
+      return { volumes, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null, checksPlan: this.checksPlan };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
     const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
@@ -88,7 +89,7 @@ it.each([
   const member = new Member();
   await restore(member.open(line));
   expect(member.requests).toHaveLength(1);
-  expect(member.lastBody).not.toHaveProperty("lostVolumes");
+  expect(member.lastBody).not.toHaveProperty("plannedVolumes");
   expect(member.readsUntilReady).toBe(0);
   expect(member.printed).not.toContain("warning");
 });
@@ -99,13 +100,14 @@ it.each([
 ])("`%s` tells the member of the dead node that its question has shown", async (line, restore, lost) => {
   const member = new Member();
   member.deadNode = "a1";
+  member.checksPlan = true;
   const session = member.open(line);
   const ask = async (): Promise<string> => {
     member.deadNode = undefined;
     return line.split(" ")[2] ?? "";
   };
   await restore({ ...session, shell: { ...session.shell, inIsTerminal: true, ask } });
-  expect(member.lastBody).toMatchObject({ lostVolumes: lost.map((volume) => ({ volume, node: "a1" })) });
+  expect(member.lastBody).toMatchObject({ plannedVolumes: lost.map((volume) => ({ volume, staysOn: "a1" })) });
 });
 
 it("the plan of the cluster's restore promises no start, also as JSON", async () => {
@@ -116,6 +118,13 @@ it("the plan of the cluster's restore promises no start, also as JSON", async ()
 });
 
 describe("an application", () => {
+  it("is restored by a request that names the volumes of its plan, if the member checks them", async () => {
+    const member = new Member();
+    member.checksPlan = true;
+    await restoreApplication(member.open("app restore shop --yes --detach"));
+    expect(member.lastBody).toEqual({ backup: set.id, plannedVolumes: disks.map((volume) => ({ volume })) });
+  });
+
   it("is restored only after the backups of a job that has not run are read", async () => {
     const member = new Member();
     member.unfilled = ["report.0.out"];

@@ -1,4 +1,4 @@
-import { consentToLoss, type LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet, repeatPlan, type LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -20,8 +20,7 @@ interface Choice {
   readonly volumes: readonly string[];
   /** What becomes of the present data, for people. */
   readonly plan: string;
-  /** Not for a snapshot, which needs the volumes' nodes. */
-  readonly consent?: LossConsent;
+  readonly consent: LossConsent;
 }
 
 /** `aether app restore NAME`. */
@@ -40,7 +39,7 @@ export async function restoreApplication(target: Target): Promise<void> {
   const awaitInstances = await prepareWait(target, volumes);
   const { applicationBackups } = clientOf(api);
   const { answer } = await ("snapshot" in source
-    ? applicationBackups.revert(application, once({ body: { ...scope, ...source } }))
+    ? applicationBackups.revert(application, once({ body: { ...scope, ...source, ...consent } }))
     : applicationBackups.restore(application, once({ body: { ...scope, ...source, ...consent } })));
   if (call.switched("detach"))
     return printResult(call, shell, answer, `the restore of ${name} is requested; see: aether volume job list`);
@@ -76,7 +75,8 @@ async function chooseSnapshot(target: Target, snapshot: string): Promise<Choice>
   const { at, volumes, obstacle } = findSnapshot(target, shown, snapshot);
   refuseBy(obstacle);
   const plan = formatSetRestorePlan(shown.volumes, volumes) + formatLeftOutDisks(shown);
-  return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan };
+  const consent = repeatPlan(shown.volumes, volumes);
+  return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan, consent };
 }
 
 /** The request names one backup, so that a later one cannot take the place of the one that was confirmed. */
@@ -93,7 +93,7 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes,
     plan: formatSetRestorePlan(known.volumes, volumes) + leftOutText(known, "the restore does not change"),
-    consent: consentToLoss(known.volumes),
+    consent: consentToSet(known, volumes),
   };
 }
 
@@ -105,11 +105,13 @@ function chooseUndo({ name }: Target, sets: SetsShown): Choice {
       `not all volumes of ${name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
       `for its backups: aether app backup list ${name}`,
     );
+  const { volumes, plan } = planUndo(sets);
   return {
     source: { backup: undo.id, undo: true },
     what: `what they held until ${momentText(undo.at)}`,
-    ...planUndo(sets),
-    consent: consentToLoss(sets.volumes),
+    volumes,
+    plan,
+    consent: consentToSet(sets, volumes),
   };
 }
 

@@ -7,6 +7,7 @@
  * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment.
  * 4. Every other volume comes back from its own newest backup.
  */
+import { consentToSet } from "@aether/core/internal/storage/backup/lost-volumes";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -92,7 +93,7 @@ async function restoreTogether(
   const whole = sets === null ? undefined : chooseWholeBackup(sets, newest);
   const volumes = newest.map((each) => takeFromWhole(each, whole));
   for (const volume of volumes) shell.err(`${formatRecovery(volume, Date.now())}\n`);
-  if (application !== undefined && whole !== undefined) await restoreWhole(session, application, whole.id);
+  if (application !== undefined && sets !== null && whole !== undefined) await restoreWhole(session, application, sets, whole);
   const isLost = async (id: string) => (await readCatalog(api, id)).isDataGone === true;
   return { volumes, notBack: await bringBack(session, volumes, isLost) };
 }
@@ -116,7 +117,9 @@ function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): V
 }
 
 /** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */
-async function restoreWhole(session: Session, application: string, backup: string): Promise<void> {
-  const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body: { backup } })));
+async function restoreWhole(session: Session, application: string, sets: SetsShown, whole: SetShown): Promise<void> {
+  const restored = whole.volumes.map(({ volume }) => volume);
+  const body = { backup: whole.id, ...consentToSet(sets, restored) };
+  const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
   for (const job of requested?.answer.jobs ?? []) await orNull(awaitJob(session, job));
 }

@@ -9,7 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { isResponding, placementsOf } from "../failover/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
-import type { JobTask, LostVolume } from "../job/shapes.ts";
+import type { AgreedVolume, JobTask } from "../job/shapes.ts";
 import { isOpen, replacesData, type VolumeJobRow } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { planRestore } from "./replaced-data.ts";
@@ -24,12 +24,12 @@ export function lapsedConsentRefusal(
   world: World,
   volume: string,
   task: JobTask,
-  lostVolumes: readonly LostVolume[] = [],
+  plannedVolumes: readonly AgreedVolume[] = [],
 ): Rejection | null {
-  const lost = lostVolumes.find((each) => each.volume === volume);
-  if (lost === undefined || !givesUpNode(task, lost.node)) return null;
+  const deadNode = plannedVolumes.find((each) => each.volume === volume)?.staysOn;
+  if (deadNode === undefined || !givesUpNode(task, deadNode)) return null;
   const plan = planRestore(world, volume);
-  if (plan === undefined || plan.staysOn === lost.node) return null;
+  if (plan === undefined || plan.staysOn === deadNode) return null;
   return reject(
     "conflict",
     `${volume} is available again, and its data may be newer; nothing was replaced`,

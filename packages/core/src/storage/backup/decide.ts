@@ -50,12 +50,12 @@ export const noJob = (id: string): Rejection => reject("not_found", `there is no
 
 function decideRequest(
   world: World,
-  { id: volume, task, lostVolumes }: typeof RequestVolumeJob.Type,
+  { id: volume, task, plannedVolumes }: typeof RequestVolumeJob.Type,
   context: DecideContext,
 ): Decision {
   // Another tenant's volume gets the same answer as a volume that does not exist.
   if (!maySeeVolume(world, context.actor, volume)) return noVolume(volume);
-  const refusal = requestRefusal(world, context, volume, task) ?? lapsedConsentRefusal(world, volume, task, lostVolumes);
+  const refusal = requestRefusal(world, context, volume, task) ?? lapsedConsentRefusal(world, volume, task, plannedVolumes);
   if (refusal !== null) return refusal;
 
   const newJobId = jobId(volume, context.bits);

@@ -1,5 +1,5 @@
 /** What a client says in a restore's request about the plan that the person has agreed to. This file loads no schema, so the dashboard can import it. */
-import type { LostVolume } from "../job/shapes.ts";
+import type { AgreedVolume } from "../job/shapes.ts";
 import type { RestorePlan } from "./shapes.ts";
 
 export interface PlannedVolume {
@@ -8,13 +8,28 @@ export interface PlannedVolume {
 }
 
 export interface LossConsent {
-  readonly lostVolumes?: readonly LostVolume[];
+  readonly plannedVolumes?: readonly AgreedVolume[];
 }
 
-/** Members of 0.7.0 refuse the field. Their plans have no `staysOn`, so it is never sent to them. */
+/** For a volume or a machine. Members of 0.7.0 refuse the field. Their plans have no `staysOn`, so it is never sent to them. */
 export function consentToLoss(planned: readonly PlannedVolume[]): LossConsent {
-  const lostVolumes = planned.flatMap(({ volume, restorePlan }) =>
-    restorePlan?.staysOn === undefined ? [] : { volume, node: restorePlan.staysOn },
-  );
-  return lostVolumes.length === 0 ? {} : { lostVolumes };
+  const lost = planned.filter(({ restorePlan }) => restorePlan?.staysOn !== undefined).map(({ volume }) => volume);
+  return lost.length === 0 ? {} : repeatPlan(planned, lost);
+}
+
+/** For an application's backup, or an undo. Members of 0.7.0 do not say `checksPlan`. */
+export function consentToSet(
+  sets: { readonly volumes: readonly PlannedVolume[]; readonly checksPlan?: true },
+  restored: readonly string[],
+): LossConsent {
+  return sets.checksPlan === true ? repeatPlan(sets.volumes, restored) : {};
+}
+
+/** `restored`: the volumes whose data the person has agreed to replace. */
+export function repeatPlan(planned: readonly PlannedVolume[], restored: readonly string[]): LossConsent {
+  const plannedVolumes = restored.map((volume) => {
+    const staysOn = planned.find((each) => each.volume === volume)?.restorePlan?.staysOn;
+    return { volume, ...(staysOn !== undefined && { staysOn }) };
+  });
+  return { plannedVolumes };
 }

@@ -73,12 +73,15 @@ export const JobTask = Schema.Union([
 ]);
 export type JobTask = typeof JobTask.Type;
 
-/** A volume that a restore's plan has shown on a node that did not answer. */
-export const LostVolume = Schema.Struct({ volume: VolumeId, node: NodeName });
-export type LostVolume = typeof LostVolume.Type;
+/** A volume that a restore's plan has named. `staysOn`: the plan has shown it on this node, which did not answer. */
+export const AgreedVolume = Schema.Struct({ volume: VolumeId, staysOn: optional(NodeName) });
+export type AgreedVolume = typeof AgreedVolume.Type;
 
-/** Of a request that replaces data. It is refused if one of these volumes is available again. Feature level 8. */
-export const lossConsentFields = { lostVolumes: optional(listOf(LostVolume, setVolumesMax)) };
+/**
+ * Of a request that replaces data. It is refused if a volume with `staysOn` is available again. An application's restore is also refused
+ * if it would replace a volume that is not listed. Feature level 8.
+ */
+export const lossConsentFields = { plannedVolumes: optional(listOf(AgreedVolume, setVolumesMax)) };
 
 /** A machine's disks, and the volume for its firmware's state. */
 export const machineVolumesMax = 17;

@@ -17,8 +17,8 @@ async function recover(isLost: RecoveryClient["isLost"]) {
     isLost,
     requestPromotion: async (volume) => requests.push(`promote ${volume}`),
     awaitPromotion: () => Promise.resolve(),
-    requestJob: async (volume, _task, { lostVolumes }) =>
-      String(requests.push(`restore ${volume} without ${lostVolumes?.[0]?.node}`)),
+    requestJob: async (volume, _task, { plannedVolumes }) =>
+      String(requests.push(`restore ${volume} without ${plannedVolumes?.[0]?.staysOn}`)),
     awaitRestore: () => Promise.resolve(),
     describeFailure: (error) => (error as Error).message,
   };

@@ -125,7 +125,7 @@ function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decis
   const disks = chooseDisks(workload.id, slot, spec, command.names);
   if ("rejected" in disks) return disks;
   const task = restoreTask(command.id, command);
-  const [lapsed = null] = disks.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, task, command.lostVolumes) ?? []);
+  const [lapsed = null] = disks.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, task, command.plannedVolumes) ?? []);
   const refusal = disksRefusal(subject, disks, task) ?? separationRefusal(subject, disks, command.node) ?? lapsed;
   if (refusal !== null) return refusal;
 

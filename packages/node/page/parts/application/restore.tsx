@@ -1,6 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet } from "@aether/core/internal/storage/backup/lost-volumes";
 import { formatSetRestorePlan, planUndo, whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";
@@ -26,8 +26,8 @@ export function RestoreApplication(props: Props) {
       command={aether`app restore ${name} --backup ${backup} --undo?${undo}`}
       path={path}
       read={() => readPlan(props)}
-      apply={({ sets, source }) =>
-        request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }), ...consentToLoss(sets.volumes) } })
+      apply={({ sets, source, restored }) =>
+        request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }), ...consentToSet(sets, restored) } })
       }
       done="The restore has begun."
     >
@@ -52,7 +52,8 @@ async function readPlan({ name, backup, undo }: Props) {
   const hint = aether`app backup list ${name} --refresh`;
   if (undo === true) {
     if (sets.undo === null) throw failure("the data that a restore has replaced is no longer there", hint);
-    return { sets, plan: planUndo(sets).plan, source: { ...sets.undo, what: "what it held until" } };
+    const { plan, volumes } = planUndo(sets);
+    return { sets, plan, restored: volumes, source: { ...sets.undo, what: "what it held until" } };
   }
   if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
   const found = sets.backups.findLast(
@@ -62,7 +63,7 @@ async function readPlan({ name, backup, undo }: Props) {
   if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
   const restored = found.volumes.map(({ volume }) => volume);
   const plan = formatSetRestorePlan(sets.volumes, restored);
-  return { sets, plan, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
+  return { sets, plan, restored, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
 }
 
 export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {

@@ -13,8 +13,8 @@ export function SeenAsLost({ catalog: { volume, restorePlan } }: { readonly cata
 }
 
 export function lossConsentIn(answers: Answers): LossConsent {
-  const lostVolumes = Object.entries(answers).flatMap(([field, node]) =>
-    field.startsWith(prefix) ? { volume: field.slice(prefix.length), node } : [],
+  const plannedVolumes = Object.entries(answers).flatMap(([field, staysOn]) =>
+    field.startsWith(prefix) ? { volume: field.slice(prefix.length), staysOn } : [],
   );
-  return lostVolumes.length === 0 ? {} : { lostVolumes };
+  return plannedVolumes.length === 0 ? {} : { plannedVolumes };
 }

@@ -36,22 +36,22 @@ describe.for(["a volume", "an application"])("the restore of %s whose node is de
 });
 
 describe("a restore that a person has agreed to while its node was dead", () => {
-  const lostVolumes = [{ volume: id, node: "a1" }];
+  const plannedVolumes = [{ volume: id, staysOn: "a1" }];
 
   it.for(["a volume", "an application"])("is refused for %s if the node has returned before the request", async (what) => {
     const site = await backedUpBlog();
     const backup = showSets(site.world, { application: "blog" }).backups[0]?.id;
     const request = (): string =>
       what === "a volume"
-        ? refusal(site, "RequestVolumeJob", id, { task: restore, lostVolumes })
-        : refusal(site, "RestoreApplication", "blog", { backup, lostVolumes });
+        ? refusal(site, "RequestVolumeJob", id, { task: restore, plannedVolumes })
+        : refusal(site, "RestoreApplication", "blog", { backup, plannedVolumes });
     expect(request()).toBe("conflict: db.0.data is available again, and its data may be newer; nothing was replaced");
     await site.contact("a1", "lost");
     expect(request()).toBe("ok");
   });
 
   it.for([{ node: "a1" }, { path: "/notes" }])("goes on if it has asked for that node or its data: %o", async (wish) => {
-    expect(refusal(await backedUpBlog(), "RequestVolumeJob", id, { task: { ...restore, ...wish }, lostVolumes })).toBe("ok");
+    expect(refusal(await backedUpBlog(), "RequestVolumeJob", id, { task: { ...restore, ...wish }, plannedVolumes })).toBe("ok");
   });
 });
 

@@ -1,6 +1,8 @@
 /** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { formatSetRestorePlan } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { consentToSet, repeatPlan } from "@aether/core/internal/storage/backup/lost-volumes";
+import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import type { VolumeJob } from "@aether/core/internal/storage/job/state";
@@ -63,6 +65,58 @@ it("a node that has joined since a backup keeps its data through the restore and
   await site.finishSwaps(jobs);
   await site.order("RestoreApplication", "shop", { backup: site.sets().undo?.id, undo: true });
   expect(listSpools(site.open("rollback"))).toEqual(["logs.a1.spool"]);
+});
+
+describe("a node that returns between the plan of a restore and its request", () => {
+  const refused = "conflict: the restore would now replace logs.a3.spool too, which its plan did not name; nothing was replaced";
+
+  async function withTwoNodes(): Promise<Shop> {
+    const site = await deployed();
+    await addNode(site);
+    return site;
+  }
+
+  async function expectRefusalOnReturn(site: Shop, type: string, plan: () => object): Promise<void> {
+    await site.contact("a3", "lost");
+    const withoutNode = plan();
+    await site.contact("a3", "reachable");
+    await site.pass(20_000);
+    expect(refusal(site, type, "shop", withoutNode)).toBe(refused);
+    expect(refusal(site, type, "shop", plan())).toBe("ok");
+  }
+
+  it("keeps its data from a backup", async () => {
+    const site = await withTwoNodes();
+    const backup = await site.backUp();
+    await expectRefusalOnReturn(site, "RestoreApplication", () => {
+      const sets = site.sets();
+      const restored = sets.backups[0]!.volumes.map(({ volume }) => volume);
+      return { backup, ...consentToSet(sets, restored) };
+    });
+  });
+
+  it("keeps its data from an undo", async () => {
+    const site = await withTwoNodes();
+    await site.finishSwaps(await site.restoreUntilSwap(await site.backUp()));
+    await expectRefusalOnReturn(site, "RestoreApplication", () => {
+      const sets = site.sets();
+      return { backup: sets.undo?.id, undo: true, ...consentToSet(sets, planUndo(sets).volumes) };
+    });
+  });
+
+  it("keeps its data from a snapshot", async () => {
+    const site = await withTwoNodes();
+    const snapshot = "first";
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 8 });
+    await site.order("SnapshotApplication", "shop", { snapshot });
+    const outcome = { snapshot: { name: snapshot, consistency: "frozen" }, snapshots: [snapshot] };
+    for (const state of [{ reached: "prepared" }, { reached: "captured" }, { outcome }])
+      await site.reportAll(site.open("snapshot"), state);
+    await expectRefusalOnReturn(site, "RevertApplication", () => {
+      const shown = showSnapshots(site.world, { application: "shop" });
+      return { snapshot, ...repeatPlan(shown.volumes, shown.snapshots[0]!.volumes) };
+    });
+  });
 });
 
 async function withFailedUpload() {

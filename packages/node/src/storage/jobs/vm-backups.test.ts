@@ -52,8 +52,8 @@ async function stage(m: MachineMarket, node = "a1"): Promise<void> {
 
 it("a machine's restore that was agreed to for a dead node is refused once that node answers", async () => {
   const m = await running();
-  const lostVolumes = [{ volume: "pc.0.data", node: "a1" }];
-  expect(refusal(m, "RestoreVm", "pc.0", { backup, lostVolumes })).toContain("pc.0.data is available again");
+  const plannedVolumes = [{ volume: "pc.0.data", staysOn: "a1" }];
+  expect(refusal(m, "RestoreVm", "pc.0", { backup, plannedVolumes })).toContain("pc.0.data is available again");
 });
 
 describe("a machine's backup", () => {

@@ -23,6 +23,7 @@ export const RestoreApplication = defineCommand({ ...operator, type: "RestoreApp
 export const AcceptPartialRestore = defineCommand({ ...operator, type: "AcceptPartialRestore", fields: scopeFields });
 
 export const snapshotFields = { ...scopeFields, snapshot: SnapshotName };
+export const revertFields = { ...snapshotFields, ...lossConsentFields };
 /** Feature level 8. The answer of these two is `{id, jobs}`. */
 export const SnapshotApplication = defineCommand({ ...operator, type: "SnapshotApplication", fields: snapshotFields });
-export const RevertApplication = defineCommand({ ...operator, type: "RevertApplication", fields: snapshotFields });
+export const RevertApplication = defineCommand({ ...operator, type: "RevertApplication", fields: revertFields });

@@ -12,7 +12,7 @@ import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobCancelOrdered } from "../../job/events.ts";
 import { setVolumesMax } from "../../job/limits.ts";
-import type { JobTask } from "../../job/shapes.ts";
+import type { AgreedVolume, JobTask } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
 import { lapsedConsentRefusal } from "../absent-node.ts";
@@ -153,10 +153,19 @@ function decideRestore(
     command.undo === true
       ? undoTaskOf(world, volume, command.backup)
       : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
-  const [lapsed] = members.flatMap(
-    ({ volume }) => lapsedConsentRefusal(world, volume, taskOf(volume), command.lostVolumes) ?? [],
+  return requestRestores(world, context, members, taskOf, command.plannedVolumes);
+}
+
+/** The members are chosen again for the request, and the volume of a node that has returned since the plan is then among them. */
+function unplannedRefusal(members: readonly Member[], plannedVolumes: readonly AgreedVolume[] | undefined): Rejection | null {
+  if (plannedVolumes === undefined) return null;
+  const unplanned = members.find(({ volume }) => !plannedVolumes.some((each) => each.volume === volume));
+  if (unplanned === undefined) return null;
+  return reject(
+    "conflict",
+    `the restore would now replace ${unplanned.volume} too, which its plan did not name; nothing was replaced`,
+    "to see the new plan, restore again",
   );
-  return lapsed ?? requestRestores(world, context, members, taskOf);
 }
 
 export function requestRestores(
@@ -164,7 +173,11 @@ export function requestRestores(
   context: DecideContext,
   members: readonly Member[],
   taskOf: (volume: string) => JobTask,
+  plannedVolumes: readonly AgreedVolume[] | undefined,
 ): Decision {
+  const [lapsed] = members.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, taskOf(volume), plannedVolumes) ?? []);
+  const withoutConsent = lapsed ?? unplannedRefusal(members, plannedVolumes);
+  if (withoutConsent !== null) return withoutConsent;
   const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
   if (refusal !== undefined) return refusal;
 

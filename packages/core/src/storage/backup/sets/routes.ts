@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { supports } from "../../../cluster/cluster/state.ts";
 import type { Rejection } from "../../../kernel/command.ts";
 import { consistency, named, Written, writtenWith } from "../../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../../kernel/route.ts";
@@ -16,6 +17,7 @@ import {
   restoreFields,
   scopeFields,
   RevertApplication,
+  revertFields,
   SnapshotApplication,
   snapshotFields,
 } from "./commands.ts";
@@ -31,6 +33,7 @@ const params = { name: Schema.String };
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", params } as const;
 const requested = writtenWith({ id: Schema.String, jobs: Schema.Array(Schema.String) });
+const plannedText = "With `plannedVolumes`, the request is refused if it would replace any other volume.";
 
 export const backupSetRoutes = routeGroup("applicationBackups", "Backups and restores of all volumes of an application.", {
   list: route({
@@ -58,7 +61,7 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     ...write,
     path: "/v1/applications/{name}/restore",
     summary: "Stop the instances, restore all their volumes, and start them",
-    description: "With `undo`, `backup` is the id of a restore, and the volumes go back to what that has replaced.",
+    description: `With \`undo\`, \`backup\` is the id of a restore, and the volumes go back to what that has replaced. ${plannedText}`,
     payload: Schema.Struct(restoreFields),
     success: requested,
     command: (_world, request) => RestoreApplication.unparsed(request.params.name, request.payload),
@@ -95,7 +98,8 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     ...write,
     path: "/v1/applications/{name}/revert",
     summary: "Stop the instances, take all their volumes back to a snapshot, and start them",
-    payload: Schema.Struct(snapshotFields),
+    description: plannedText,
+    payload: Schema.Struct(revertFields),
     success: requested,
     command: (_world, request) => RevertApplication.unparsed(request.params.name, request.payload),
   }),
@@ -127,6 +131,7 @@ export function showSets(world: World, scope: Scope): SetsShown {
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
+    ...(supports(world, "lapsingRestores") && { checksPlan: true }),
   };
 }
 

@@ -45,6 +45,8 @@ export const SetsShown = named(
     restoring: Schema.Array(JobShown),
     /** Why nothing can be restored now. */
     obstacle: Obstacle,
+    /** The request for a restore may have `plannedVolumes`. Feature level 8. */
+    checksPlan: Schema.optionalKey(Schema.Literal(true)),
   }),
 );
 export type SetsShown = typeof SetsShown.Type;

@@ -22,13 +22,14 @@ import {
 } from "./scope.ts";
 
 type SnapshotCommand = Omit<typeof SnapshotApplication.Type, "type">;
+type RevertCommand = typeof RevertApplication.Type;
 type KnownSnapshot = KnownSet<Snapshot> & { readonly name: string };
 
 const chooseMembers = (world: World, command: SnapshotCommand) => listSnapshotMembers(world, scopeOf(command)).members;
 
 export const snapshotSetRules = [
   SnapshotApplication.decidedBy(withMembers(decideSnapshot, chooseMembers)),
-  RevertApplication.decidedBy(withMembers(decideRevert, chooseMembers)),
+  RevertApplication.decidedBy(withMembers<RevertCommand>(decideRevert, chooseMembers)),
 ];
 
 /** Oldest first. */
@@ -69,7 +70,7 @@ function explainOldAgent(world: World, ids: readonly string[]): string | null {
   return old === undefined ? null : `the agent of ${old} is older than 0.8.0`;
 }
 
-function decideRevert(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
+function decideRevert(world: World, command: RevertCommand, context: DecideContext, members: readonly Member[]): Decision {
   const scope = scopeOf(command);
   const name = nameOf(world, scope);
   const known = listKnownSnapshots(world, scope).find((each) => each.name === command.snapshot);
@@ -80,7 +81,8 @@ function decideRevert(world: World, command: SnapshotCommand, context: DecideCon
   if (unfit !== null) return reject("conflict", unfit, `for its backups: aether app backup list ${name}`);
   const replaced = listReplacedBy(known, members);
   const refusal = snapshotRefusal(world, scope, known) ?? restoreRefusal(world, scope, replaced);
-  return refusal ?? requestRestores(world, context, replaced, () => ({ kind: "rollback", name: known.name }));
+  const task = { kind: "rollback", name: known.name } as const;
+  return refusal ?? requestRestores(world, context, replaced, () => task, command.plannedVolumes);
 }
 
 /** Why this snapshot cannot be restored into the scope as it is now, or null. */
