@@ -12,6 +12,19 @@ export const rentedSuites: readonly Suite[] = [
     covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],
   },
   {
+    name: "rented-upgrade",
+    about: "rented servers of the previous release are upgraded under a visitor, once quiet and once with all cores busy",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-upgrade.process.test.ts"],
+    covers: [
+      ...["core", "node", "cli"].map((name) => `packages/${name}/src/cluster/upgrade`),
+      "packages/core/src/maintenance/agent-upgrade",
+      "packages/node/src/agent",
+      "fixtures/releases",
+    ],
+  },
+  {
     name: "failover",
     about: "a database leaves a rented server that is cut off, frozen or dead, by itself",
     // Beside other clusters a healthy node may lose its lease.

@@ -1,14 +1,26 @@
-/** A cluster on a host of the lab passes its drill, is lost, and is rebuilt on another host. Both files are those of `aether cluster init`. */
+/**
+ * A cluster on a host of the lab passes its drill, is lost, and is rebuilt on another host. Both files are those of `aether cluster init`.
+ * The lost cluster is of this build or of the previous release. The drill and the rebuild are always this build's.
+ */
 import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-source";
+import { builtCommand } from "../testing/built-command.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";
+import { previousFixture } from "../testing/release-fixtures.ts";
+import { installRelease } from "../testing/releases.ts";
 import { backUpAll, deployNotes, destroyAndKeepSecret, patiently, rebuild, restoreNotes } from "./testing/lost-cluster.ts";
 
 const repository = "/mnt/backups";
 
-it.skipIf(labObstacle() !== null)("a lost cluster serves its rows again on another host", { timeout: 900_000 }, async () => {
+const writers = [
+  { title: "this build", install: () => builtCommand },
+  { title: previousFixture.version, install: (folder: string) => installRelease(previousFixture, folder).command },
+];
+
+async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<void> {
   const lab = await HostsLab.open(["alpha", "beta"].map((name) => ({ name, engine: "podman" })));
   const operator = operatorIn(lab, "production", 1, []);
   onTestFinished(() => lab.close().then(() => operator.dispose()), 120_000);
@@ -20,12 +32,16 @@ it.skipIf(labObstacle() !== null)("a lost cluster serves its rows again on anoth
   };
   const curl = (words: string): Promise<string> => lab.sh(`curl --silent --noproxy '*' --max-time 10 ${words}`);
 
+  operator.command = install(join(operator.folder, "previous"));
   await useHost("alpha");
+  // The previous release installs no packages by itself.
+  await lab.on("alpha", "apt-get update; apt-get install --yes --no-install-recommends restic");
   await operator.succeed("cluster", "bootstrap", operator.file);
   await deployNotes(operator, "/opt/aether/bin/node", repository);
   expect(await curl("--request POST http://192.0.2.11/order")).toBe("rows: /order");
   expect((await operator.succeed("node", "known-hosts")).stdout).toContain("ssh-");
   const copy = await backUpAll(operator);
+  operator.command = builtCommand;
   expect((await operator.succeed("backup", "drill", "--from-backup", copy)).stdout).toMatch(/drill of commit \w+ ok/);
 
   const volumeBackups = await lab.on("alpha", `tar -cz -C ${repository} . | base64 -w0`);
@@ -37,4 +53,10 @@ it.skipIf(labObstacle() !== null)("a lost cluster serves its rows again on anoth
   await rebuild(operator, copy, secretLine);
   await restoreNotes(operator);
   await expect.poll(() => curl("http://192.0.2.12/"), patiently).toBe("rows: /order");
-});
+}
+
+it.skipIf(labObstacle() !== null).each(writers)(
+  "a lost cluster of $title serves its rows again on another host",
+  { timeout: 900_000 },
+  loseAndRebuild,
+);

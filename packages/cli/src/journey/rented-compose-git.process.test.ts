@@ -6,7 +6,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { processorName } from "@aether/core/internal/workloads/spec/processors";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
@@ -15,7 +14,8 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { saveImage } from "../testing/image-archive.ts";
 import { nodes } from "./testing/rented/compose-cluster.ts";
-import { registryAddress, serveImages } from "./testing/rented/registry.ts";
+import { gitToken, serveRepositories } from "./testing/rented/git-server.ts";
+import { serveImages } from "./testing/rented/registry.ts";
 import { readFirewallScript, rentedObstacle, RentedServers } from "./testing/rented/servers.ts";
 
 const obstacle = rentedObstacle() ?? (hasRegistry() ? null : "it needs docker-registry");
@@ -87,15 +87,8 @@ async function releaseFromGit(): Promise<void> {
   const pushTag = (tag: number) =>
     upstream.commit(`Raise to ${tag}`, { "compose.yaml": `services:\n  web:\n    image: site:${tag}\n    ports: ["80:80"]\n` });
   pushTag(1);
-  const server = [
-    process.execPath,
-    join(import.meta.dirname, "testing/rented/git-remote.ts"),
-    lab.folder,
-    registryAddress,
-    "token",
-  ];
-  const url = (await lab.sh(`setsid --fork ${server.map(quoted).join(" ")} </dev/null 2>&1 | head -n 1`)).trim();
-  const login = `--user git --token @${rented.writeFile("token", "token")} --ca ${lab.folder}/ca.pem`;
+  const url = await serveRepositories(lab);
+  const login = `--user git --token @${rented.writeFile("token", gitToken)} --ca ${lab.folder}/ca.pem`;
   await rented.aether(`git add ${url}shop --path compose.yaml --interval 5s ${login}`);
   await awaitOutput("app deployment list --all", /web\.1 .*completed/);
 

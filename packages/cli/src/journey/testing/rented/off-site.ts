@@ -1,16 +1,14 @@
 /** The two places away from the servers that the production checklist asks for. Both end with the lab. */
 import { join } from "node:path";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import type { OffSite } from "../checklist.ts";
 import { repositoryPassword } from "../lost-cluster.ts";
-import { registryAddress } from "./registry.ts";
+import { gitToken, serveRepositories } from "./git-server.ts";
 import type { RentedServers } from "./servers.ts";
 
 /** Every machine of the lab mounts this folder. The operator's commands do so in a namespace of their own. */
 export const fileServer = "/srv/lab";
 const mountScript = `mount -t tmpfs none /srv && mkdir ${fileServer} && mount --bind "$0" ${fileServer} && exec "$@"`;
-const gitToken = "t0ken";
 
 /** The git server refuses forced pushes, as one with a protected branch does. */
 export async function openOffSite({ lab }: Pick<RentedServers, "lab">): Promise<OffSite> {
@@ -19,8 +17,7 @@ export async function openOffSite({ lab }: Pick<RentedServers, "lab">): Promise<
   await lab.sh(
     "git init --quiet --bare --initial-branch=main backup.git; git -C backup.git config receive.denyNonFastForwards true",
   );
-  const server = [process.execPath, join(import.meta.dirname, "git-remote.ts"), lab.folder, registryAddress, gitToken];
-  const url = (await lab.sh(`setsid --fork ${server.map(quoted).join(" ")} </dev/null 2>&1 | head -n 1`)).trim();
+  const url = await serveRepositories(lab);
   return {
     backup: `remote = "${url}backup.git"\nremote_token = "\${secrets:backup/token}"\nremote_ca = "${lab.folder}/ca.pem"`,
     repository: `${fileServer}/volumes`,
