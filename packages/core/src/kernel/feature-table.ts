@@ -263,5 +263,6 @@ export const featureTable = {
   defaultBackups: { level: 8, agents: true, title: "default backup policies" },
   severalPaths: { level: 8, agents: true, title: "restores of several paths" },
   applicationSnapshots: { level: 8, agents: true, title: "snapshots of applications" },
+  keptCopyBesideLeftovers: { level: 8, agents: true, title: "migrations from a node that has set data of the volume aside" },
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -327,7 +327,16 @@ describe("a volume's migration", () => {
     },
   );
 
-  it("is refused while its own node has set data aside, since that would do so with the kept copy too", () => {
+  it("leaves a node that has set earlier data aside, and that data stays listed", () => {
+    const bench = new Bench();
+    bench.upgradeTo(8, ["a1"]);
+    bench.apply([VolumeLeftoversReported.of(volume, { node: "a1", folders: ["/old"] })]);
+    bench.seal({ to: "a2", cold: true });
+    bench.step();
+    expect(bench.volume).toMatchObject({ node: "a2", leftovers: [{ node: "a1", folders: ["/old"] }] });
+  });
+
+  it("is refused while its own node has set data aside, if its agent is so old that it would do so with the kept copy too", () => {
     const bench = new Bench();
     bench.apply([VolumeLeftoversReported.of(volume, { node: "a1", folders: ["/old"] })]);
     expect(bench.request({ to: "a2", cold: true })).toContain("a1 has set earlier data");

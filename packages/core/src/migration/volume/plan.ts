@@ -307,12 +307,12 @@ function whyNotOn(world: World, members: readonly Member[], node: string): strin
 
 /**
  * Leftovers are earlier data of the volume that a node has set aside. Such a node also sets aside whatever else it finds at the volume's
- * place: the source would do so with its kept copy, and any other node of the cluster with data that has become shared.
+ * place: any node of the cluster would do so with data that has become shared, and a source before 0.8.0 with its kept copy.
  */
 function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: boolean): Rejection | null {
-  const leftover = row.leftovers.find(
-    ({ node }) => node === row.node || (changesStorage && findCandidate(world, node) !== undefined),
-  );
+  const losesKeptCopy = (node: string): boolean => node === row.node && !agentSupports(world, node, "keptCopyBesideLeftovers");
+  const meetsNewPlace = (node: string): boolean => changesStorage && findCandidate(world, node) !== undefined;
+  const leftover = row.leftovers.find(({ node }) => losesKeptCopy(node) || meetsNewPlace(node));
   if (leftover === undefined) return null;
   return reject(
     "conflict",

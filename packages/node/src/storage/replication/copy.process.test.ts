@@ -16,6 +16,7 @@ import { lostPromotions } from "../../agent/storage/drivers/promotion-note.ts";
 import { LocatedDriver } from "../../agent/storage/drivers/shared-folder.ts";
 import { Launcher } from "../../agent/workloads/runtime/launcher.ts";
 import { assignmentOf, dataDirOf, disposeTask, taskOf } from "../../agent/workloads/runtime/testing/task.ts";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { emptyView } from "../../agent/link/view.ts";
 import { id, startPair } from "./testing/pair.ts";
 import { useSmallSegments } from "./testing/small-segments.ts";
@@ -30,7 +31,7 @@ async function setUp(hasCgroups = true, names = ["data"]) {
   const dir = dataDirOf(task);
   const launcher = new Launcher(dataDirOf(task));
   const locate = () => ({ ...launcher.locate(task), ...(!hasCgroups && { cgroups: [] }) });
-  const { order, copy, wire, close } = await startPair(
+  const { order, copy, wire, close, things } = await startPair(
     { driver: "folder" },
     (node) => ({
       dataDir: join(dir, node),
@@ -57,7 +58,7 @@ async function setUp(hasCgroups = true, names = ["data"]) {
     });
   mkdirSync(placeOn("a"), { recursive: true });
   await order();
-  return { order, copy, sh, run, wire, placeOn, locate, dir };
+  return { order, copy, sh, run, wire, placeOn, locate, dir, things };
 }
 
 it("a node that sees the primary's own disk at the location sets nothing aside, and refuses to be its replica", async () => {
@@ -221,6 +222,16 @@ it("the old primary sets its data aside, and keeps it when it becomes the replic
   const { a, b } = await order({ primary: "b", replica: "a", promoted: { generation: 1, index: 3 } });
   await copy({ from: "b", to: "a" });
   expect([readFileSync(`${a?.leftovers[0]}/late`, "utf8"), b?.leftovers]).toEqual(["precious\n", []]);
+});
+
+it("the source of a migration leaves its kept copy in place, and goes on reporting what it has set aside earlier", async () => {
+  const { order, sh, placeOn, things } = await setUp();
+  const earlier = `${placeOn("a")}@aside-20260101T000000.000Z`;
+  mkdirSync(earlier);
+  sh("a", "echo kept >file");
+  things[volumeMigrationsInView.key("m1")] = { source: { node: "a" }, roles: ["source"], volumes: [{ id }] };
+  const { a } = await order({ primary: "b", replica: null });
+  expect([sh("a", "cat file"), a?.leftovers]).toEqual(["kept\n", [earlier]]);
 });
 
 it("a promoted node knows that it was, until it sets its data aside", async () => {

@@ -5,7 +5,7 @@ import { Fault } from "./fault.ts";
 import { stores } from "./model.ts";
 import type { Scene } from "./move.ts";
 import { pollMs } from "./nodes.ts";
-import { removeKeptCopies } from "./procedures.ts";
+import { migrate, removeKeptCopies } from "./procedures.ts";
 import { Visitor } from "./visitor.ts";
 
 export async function removeSnapshot(
@@ -41,7 +41,7 @@ export async function fillStageAndUndo(scene: Scene): Promise<void> {
   await scene.aether(`volume restore ${stageVolume(scene)} --undo --yes`);
 }
 
-/** The stage's own data comes back from the node that has set it aside. */
+/** The stage's own data comes back from the node that has set it aside, and can leave that node again. */
 export async function fillStageElsewhere(scene: Scene): Promise<void> {
   const { site, nodes, aether } = scene;
   await nodes.bringBack();
@@ -60,6 +60,7 @@ export async function fillStageElsewhere(scene: Scene): Promise<void> {
     return found;
   });
   await aether(`volume restore ${volume} --aside ${id} --yes`);
+  await migrate(scene, ({ fullName }) => fullName === volume);
 }
 
 /** A restore ends when visitors are served, so the first visit must show the rows. That needs the application's password too. */

@@ -65,13 +65,17 @@ export async function restoreApplication({ aether }: Scene, application: Applica
   for (const target of targets) await aether(`app restore ${target} --backup $backup${backup.period} --yes`);
 }
 
+/** The first application's ids are also the short names of the others' volumes, and an ambiguous consent is refused. */
+const formatConsents = (volumes: readonly Volume[]): string =>
+  volumes.map(({ id, fullName = id }) => ` --confirm-volume ${fullName}`).join("");
+
 export async function restoreCluster(scene: Scene, backup: ClusterBackup): Promise<void> {
   const { nodes, modelBefore, aether } = scene;
   const leaving = listDeployed(modelBefore).filter(({ owner }) => !(owner in backup.settings));
   const unused = (await nodes.listVolumes()).filter(({ fullName }) =>
     leaving.some(({ settings }) => fullName?.startsWith(`${settings.name}/`)),
   );
-  await aether(`backup restore $commit${backup.period} --yes${unused.map(({ id }) => ` --confirm-volume ${id}`).join("")}`);
+  await aether(`backup restore $commit${backup.period} --yes${formatConsents(unused)}`);
   // The backup also holds the git sources and the drains of its time, which the operator no longer wants.
   await removeGitSources(scene);
   for (const { name, duty } of await nodes.list())
@@ -151,7 +155,7 @@ export async function replaceNode(scene: Scene): Promise<void> {
   for (const node of nodes.entrances.keys()) await removeKeptCopies(scene, node);
   // The volumes move all the same. The consent is for the data that a restore has replaced, which stays on the old disk.
   const stored = (await nodes.listVolumes()).filter((volume) => [volume, ...volume.leftovers].some(({ node }) => node === name));
-  await aether(`node replace ${name} --yes${stored.map(({ id }) => ` --confirm-volume ${id}`).join("")}`);
+  await aether(`node replace ${name} --yes${formatConsents(stored)}`);
   nodes.forget(name);
   await nodes.noteNewMembers();
 }

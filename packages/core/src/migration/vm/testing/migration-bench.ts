@@ -45,7 +45,7 @@ export class MigrationBench {
   /** Called after each entry, and after each step of a node. */
   onStep = (): void => undefined;
   readonly #template: Partial<Template>;
-  readonly #upgraded = new Set<NodeName>();
+  readonly #levels = new Map<NodeName, number>();
   #count = 0;
 
   /** `db` runs on a1. */
@@ -79,9 +79,13 @@ export class MigrationBench {
 
   /** Raises the cluster and these agents to feature level 7. */
   upgrade(...names: readonly NodeName[]): void {
-    this.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    this.upgradeTo(7, names);
+  }
+
+  upgradeTo(level: number, names: readonly NodeName[]): void {
+    this.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
     for (const name of names) {
-      this.#upgraded.add(name);
+      this.#levels.set(name, level);
       this.report(name);
     }
   }
@@ -155,7 +159,7 @@ export class MigrationBench {
     }
     const before = this.world.get(agents, name)?.row.report;
     const { strays } = node;
-    const level = this.#upgraded.has(name) ? 7 : 6;
+    const level = this.#levels.get(name) ?? 6;
     if (
       before?.stamp.epoch.generation !== node.generation ||
       before.state.strays.join() !== strays.join() ||

@@ -12,7 +12,7 @@ import type { HolderReport } from "@aether/core/internal/storage/volume/commands
 import { needsReplicator, type CopyOrder, type Holders, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
-import type { AgentPorts } from "../../ports.ts";
+import type { AgentPorts, View } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import type { DrbdDriver } from "../drbd/driver.ts";
 import { asideNotes, DataNotes } from "../drivers/data-notes.ts";
@@ -34,6 +34,7 @@ import type { Mirror } from "./mirror.ts";
 import { thaw } from "./pause.ts";
 import { Records } from "./records.ts";
 import { ZfsMirror } from "./zfs-mirror.ts";
+import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
@@ -42,6 +43,7 @@ export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly launcher: Pick<Launcher, "locate">;
   readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
+  readonly view: () => View;
   readonly onChange: () => void;
 }
 
@@ -190,7 +192,8 @@ export class Replicator {
         () => true as const,
         (error: unknown) => ({ fault: reasonOf(error) }),
       );
-    else {
+    // The migration still verifies its kept copy, may turn back to it after a recovery, and deletes it in the end.
+    else if (!this.#isKeptCopy(id)) {
       await forgetPromotion(dataDir, id);
       await setAsideWithOwner(mirror);
       await notesOf(mirror).set("began", null);
@@ -198,6 +201,14 @@ export class Replicator {
     }
     const { aside, copy } = await mirror.remains();
     return { index, leftovers: [...aside, ...(isReplica ? [] : copy)].slice(-leftoversMax), ...(unpacked && { unpacked }) };
+  }
+
+  /** Whether this node is the source of a migration of the volume, and has not yet deleted its copy. */
+  #isKeptCopy(id: string): boolean {
+    return volumeMigrationsInView
+      .entries(this.#options.view())
+      .filter(([, { source, roles }]) => source.node === this.#options.node && roles.includes("source"))
+      .some(([, { volumes }]) => volumes.some((volume) => volume.id === id));
   }
 
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {

@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { Holders } from "@aether/core/internal/storage/volume/order";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { WebSocket, WebSocketServer } from "ws";
+import { emptyView } from "../../../agent/link/view.ts";
 import { Replicator, type ReplicatorOptions } from "../../../agent/storage/replication/replicator.ts";
 import { AgentStreams } from "../../../agent/workloads/streams/serve.ts";
 import { relayCopy } from "../relay.ts";
@@ -13,12 +14,15 @@ const ignore = (): undefined => undefined;
 
 export async function startPair(
   storage: Storage,
-  optionsOf: (node: string) => Omit<ReplicatorOptions, "node" | "log" | "onChange">,
+  optionsOf: (node: string) => Omit<ReplicatorOptions, "node" | "log" | "onChange" | "view">,
   furtherVolumes: Readonly<Record<string, Storage>> = {},
 ) {
   const volumes = Object.entries({ [id]: storage, ...furtherVolumes });
+  /** What both nodes have in their views besides the volumes. */
+  const things: Record<string, unknown> = {};
+  const view = () => ({ ...emptyView, things });
   const replicator = (node: string) =>
-    new Replicator({ ...optionsOf(node), node, onChange: ignore, log: { info: ignore, warn: ignore } });
+    new Replicator({ ...optionsOf(node), node, view, onChange: ignore, log: { info: ignore, warn: ignore } });
   const a = replicator("a");
   const b = replicator("b");
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
@@ -53,5 +57,5 @@ export async function startPair(
     server.close();
     await Promise.all([a.close(), b.close()]);
   };
-  return { order, copy, wire, close };
+  return { order, copy, wire, close, things };
 }
