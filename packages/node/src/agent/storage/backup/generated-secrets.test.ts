@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
-import { packSecrets } from "./generated-secrets.ts";
+import { packSecrets, unpackSecrets } from "./generated-secrets.ts";
 import type { Job } from "./job.ts";
 import type { Restic } from "./restic.ts";
 
@@ -21,4 +21,30 @@ it("all secrets are asked for at once, so an outage is waited out only once", as
   const job = { order: { secrets }, outcome: {}, signal: new AbortController().signal, fetchSecrets };
   await packSecrets(job as unknown as Job, {} as Restic);
   expect(fetchSecrets).toHaveBeenCalledOnce();
+});
+
+/** Backs up secrets with these uses, and restores them for others. Gives the use whose value each restored secret gets. */
+async function carry(backedUp: readonly string[], restored: readonly string[]): Promise<readonly unknown[]> {
+  const restic = { run: async () => JSON.stringify({ encrypt: "a2V5" }) } as unknown as Restic;
+  const jobOf = (application: string, uses: readonly string[]) => {
+    const secrets = uses.map((use, index) => ({ path: `${application}/${index}`, use }));
+    const fetchSecrets: FetchSecrets = async (paths, toSeal) =>
+      paths.map((_path, index) => ({ value: toSeal?.[index] ?? btoa(JSON.stringify(uses[index])) }));
+    const { signal } = new AbortController();
+    return { order: { secrets }, outcome: {}, signal, fetchSecrets, restic: async () => restic } as unknown as Job;
+  };
+  const [tag = ""] = await packSecrets(jobOf("shop", backedUp), restic);
+  const restore = jobOf("staging", restored);
+  await unpackSecrets(restore, { tags: new Map([["secrets", tag.slice("secrets=".length)]]) });
+  return restore.outcome.sealedSecrets?.map(({ sealed }) => sealed) ?? [];
+}
+
+it.each([
+  ["the same uses", ["db KEY 0", "web KEY 0"], ["web KEY 0", "db KEY 0"], ["web KEY 0", "db KEY 0"]],
+  ["a service of another name", ["main PASSWORD 0", "main KEY 0"], ["db PASSWORD 0"], ["main PASSWORD 0"]],
+  ["another variable", ["main PASSWORD 0"], ["db KEY 0"], []],
+  ["two values that could fit", ["one KEY 0", "two KEY 0"], ["db KEY 0"], []],
+  ["two secrets that could take the value", ["db KEY 0"], ["one KEY 0", "two KEY 0"], []],
+])("another application gets only the values that are surely its own: %s", async (_title, backedUp, restored, expected) => {
+  expect(await carry(backedUp, restored)).toEqual(expected);
 });

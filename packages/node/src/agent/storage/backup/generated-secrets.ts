@@ -42,9 +42,9 @@ export async function unpackSecrets(job: Job, { tags }: Pick<Stored, "tags">): P
   const tag = tags.get(tagName);
   if (tag === undefined || job.order.secrets === undefined) return;
   const stored = decrypt(await deriveKey(await job.restic()), tag);
-  const found = job.order.secrets.flatMap(({ path, use }) => {
-    const match = stored.find((each) => each.path === path) ?? stored.find((each) => each.use === use);
-    return match === undefined ? [] : { ...match, path };
+  const found = job.order.secrets.flatMap((secret, _index, wanted) => {
+    const match = findCounterpart(secret, wanted, stored);
+    return match === undefined ? [] : { ...match, path: secret.path };
   });
   const values = found.map(({ value }) => value);
   const answers = await ask(job, found, values);
@@ -53,6 +53,21 @@ export async function unpackSecrets(job: Job, { tags }: Pick<Stored, "tags">): P
     return { path, sealed: JSON.parse(sealed.toString()) as Sealed };
   });
 }
+
+/**
+ * The backup's secret that stands for this one of the volume's `wanted` secrets. Another application has other paths, and its service may
+ * have another name. The variable or file alone decides only if it is unambiguous, because a wrong value would lock the service out.
+ */
+function findCounterpart(secret: CarriedSecret, wanted: readonly CarriedSecret[], stored: readonly StoredSecret[]) {
+  const exact = stored.find(({ path }) => path === secret.path) ?? stored.find(({ use }) => use === secret.use);
+  if (exact !== undefined) return exact;
+  const isAtSamePlace = ({ use }: CarriedSecret): boolean => withoutService(use) === withoutService(secret.use);
+  const candidates = stored.filter(isAtSamePlace);
+  return candidates.length === 1 && wanted.filter(isAtSamePlace).length === 1 ? candidates[0] : undefined;
+}
+
+/** A use begins with the name of a service, which has no space. */
+const withoutService = (use: string): string => use.slice(use.indexOf(" ") + 1);
 
 async function ask({ fetchSecrets, signal }: Job, secrets: readonly CarriedSecret[], toSeal?: readonly string[]) {
   const paths = secrets.map(({ path }) => path);
