@@ -233,6 +233,7 @@ const entries = [
   ["VolumeGrowOrdered", { noun: "volume", times: [] }],
   ["VolumeKeptFor", { noun: "volume", times: [] }],
   ["VolumeOwnerRenamed", { noun: "volume", times: [] }],
+  ["VolumeRenamed", { noun: "volume", times: [] }],
   ["VolumeNamed", { noun: "volume", times: [] }],
   ["VolumeMountsChanged", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],

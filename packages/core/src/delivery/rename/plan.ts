@@ -7,9 +7,10 @@ import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumeKeptFor, VolumeOwnerRenamed } from "../../storage/volume/events.ts";
+import { VolumeKeptFor, VolumeOwnerRenamed, VolumeRenamed } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
+import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadRenamed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ServiceRenamed } from "../application/events.ts";
@@ -60,12 +61,24 @@ export function renameApplication(world: World, application: Application, to: st
 
 function recordOnVolumes(world: World, application: Application, to: string): readonly DomainEvent[] {
   if (!supports(world, "ownerNames")) return [];
+  const renamed = listVolumes(world, application).map(({ id }) => VolumeOwnerRenamed.of(id, { from: application.name, to }));
+  return [...renamed, ...recordFormerNames(world, application, `${application.name}/`)];
+}
+
+/** Of the volumes whose full names begin with `prefix`. By such a name a volume finds the backups that were made under another id. */
+function recordFormerNames(world: World, application: Application, prefix: string): readonly DomainEvent[] {
+  if (!supports(world, "ownerNames")) return [];
+  return listVolumes(world, application).flatMap(({ id }) => {
+    const formerName = fullNameOfPart(world, id);
+    return formerName?.startsWith(prefix) === true ? VolumeRenamed.of(id, { formerName }) : [];
+  });
+}
+
+function listVolumes(world: World, application: Application): readonly Volume[] {
   const inUse = scopedNamesIn(world, application.name)
     .flatMap(({ id }) => world.by(volumes, "workload", id))
     .filter(({ row }) => row.keptFor === undefined && row.tenant === application.tenant);
-  return [...inUse, ...keptVolumes(world, application)].map(({ id }) =>
-    VolumeOwnerRenamed.of(id, { from: application.name, to }),
-  );
+  return [...inUse, ...keptVolumes(world, application)];
 }
 
 /** Of a service or a job, also one that has been removed and whose volumes are kept. */
@@ -74,9 +87,11 @@ export function renamePart(world: World, application: Application, from: string,
   if (to === from || records.length === 0) return noRename;
   const refusal = partRefusal(world, application, from, to);
   if (refusal !== null) return refusal;
+  const formerName = joinFullName(application.name, from);
+  const renames = records.map(({ rename }) => rename(application.name, to));
   return {
-    events: records.map(({ rename }) => rename(application.name, to)),
-    renamed: [{ from: joinFullName(application.name, from), to: joinFullName(application.name, to) }],
+    events: [...renames, ...recordFormerNames(world, application, `${formerName}.`)],
+    renamed: [{ from: formerName, to: joinFullName(application.name, to) }],
   };
 }
 

@@ -25,11 +25,13 @@ export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: s
   if (application === undefined) return {};
   // Only the job that makes a backup tells its size.
   const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
+  const formerFullNames = world.get(volumes, source)?.row.formerFullNames;
   const owner = {
     application,
     formerNames: formerNames.slice(0, ownerListMax),
-    renamedVolumes: listRenamedVolumes(world, application, source).slice(0, ownerListMax),
+    renamedVolumes: listRenamedVolumes(world, [application, ...formerNames], source).slice(0, ownerListMax),
     ...fullNameField(world, source),
+    ...(formerFullNames !== undefined && { formerFullNames }),
     ...(firstBackup !== undefined && { firstBackup }),
   };
   return { owner };
@@ -46,9 +48,9 @@ export function isRetentionPaused(world: World, volume: string, node: string): b
   return supports(world, "dataOwners") && !agentSupports(world, node, "dataOwners") && ownerNamesOf(world, volume) !== undefined;
 }
 
-/** The other volumes that may have had this one's full name before a rename. */
-function listRenamedVolumes(world: World, application: string, volume: string): readonly string[] {
-  const renamed = listRenamedFrom(world, application);
+/** The other volumes that may have had one of this one's full names before a rename. */
+function listRenamedVolumes(world: World, applications: readonly string[], volume: string): readonly string[] {
+  const renamed = applications.flatMap((application) => listRenamedFrom(world, application));
   const isOfApplication = world.get(volumes, volume)?.row.shortName !== undefined;
   const ending = volume.slice(volume.indexOf("."));
   const ids = isOfApplication

@@ -174,7 +174,9 @@ export const Owner = Schema.Struct({
   application: text(64),
   formerNames: listOf(text(64), ownerListMax),
   fullName: optional(text(255)),
-  /** The ids of other volumes that may have had this full name. */
+  /** The full names that the volume had before renames. */
+  formerFullNames: optional(listOf(Schema.Struct({ name: text(255), until: Timestamp }), ownerListMax)),
+  /** The ids of other volumes that may have had one of these names. */
   renamedVolumes: listOf(text(255), ownerListMax),
   /** The oldest backup that the volume's catalog saw being made. */
   firstBackup: optional(BackupId),

@@ -150,6 +150,14 @@ export const VolumeOwnerRenamed = defineEvent({
   fields: { from: Name, to: Name },
 });
 
+/** A rename of its application or its service takes this full name from it. */
+export const VolumeRenamed = defineEvent({
+  v: 1,
+  level: levelFor("ownerNames"),
+  type: "VolumeRenamed",
+  fields: { formerName: text(255) },
+});
+
 /** It is this application's volume of that name, whichever services mount it. `VolumeKeptFor` with null ends that. */
 export const VolumeNamed = defineEvent({ v: 1, level: 7, type: "VolumeNamed", fields: { application: Name, shortName: Name } });
 /** The nodes that may have users of an application's volume on shared storage. */
@@ -203,6 +211,7 @@ export const volumeEvents = [
   VolumeGrowOrdered,
   VolumeKeptFor,
   VolumeOwnerRenamed,
+  VolumeRenamed,
   VolumeNamed,
   VolumeMountsChanged,
   ...drbdEvents,

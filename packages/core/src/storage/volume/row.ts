@@ -14,6 +14,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly keptAs?: string;
   /** The names between which one application was renamed while it had the volume. */
   readonly ownerNames?: readonly string[];
+  /** The full names that it had before renames, the oldest first. */
+  readonly formerFullNames?: readonly { readonly name: string; readonly until: number }[];
   /** Only of an application's volume: its name there, and the log index at which it got that. */
   readonly shortName?: string;
   readonly named?: number;

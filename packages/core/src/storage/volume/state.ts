@@ -178,6 +178,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return withKeptFor(row, event.application, event.shortName);
     case "VolumeOwnerRenamed":
       return withOwnerNames(row, event.from, event.to);
+    case "VolumeRenamed":
+      return withFormerFullName(row, event.formerName, context.at);
     case "VolumeNamed":
       return { ...row, keptFor: event.application, shortName: event.shortName, named: index };
     case "VolumeMountsChanged":
@@ -215,6 +217,11 @@ function withOwnerNames(row: VolumeRow, from: string, to: string): VolumeRow {
   // A list without the present name is that of an earlier owner.
   const earlier = row.ownerNames?.includes(from) === true ? row.ownerNames.filter((name) => name !== from && name !== to) : [];
   return { ...row, ownerNames: [...earlier, from, to].slice(-ownerNamesMax) };
+}
+
+function withFormerFullName(row: VolumeRow, name: string, until: number): VolumeRow {
+  const others = (row.formerFullNames ?? []).filter((former) => former.name !== name);
+  return { ...row, formerFullNames: [...others, { name, until }].slice(-ownerNamesMax) };
 }
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");

@@ -94,6 +94,14 @@ it("a renamed application keeps its backups and logs from a new one of its forme
   expect(findsLogOfBlog(site, "blog")).toBe(false);
 });
 
+it("a volume's order has each full name that a rename of its service or application has taken", async () => {
+  const site = await backedUpBlog();
+  await site.order("RenameService", "db", { to: "main" });
+  await site.order("RenameApplication", "blog", { to: "news" });
+  const formerFullNames = ["blog/db.0.data", "blog/main.0.data"].map((name) => ({ name, until: expect.any(Number) }));
+  expect(await ownerInOrder(site, id)).toMatchObject({ fullName: "news/main.0.data", formerFullNames });
+});
+
 describe("the silences of a service and its volume", () => {
   const patterns = ["*:a1", "*:db", `volume-full:${id}`];
 

@@ -28,6 +28,7 @@ export const samples = [
   events.VolumeDeletionOrdered.of(id, {}),
   events.VolumeKeptFor.of(id, { application: "shop" }),
   events.VolumeOwnerRenamed.of(id, { from: "store", to: "shop" }),
+  events.VolumeRenamed.of(id, { formerName: "store/db.0.data" }),
   events.VolumeNamed.of(id, { application: "shop", shortName: "data" }),
   events.VolumeMountsChanged.of(id, { nodes: ["a1", "a2"] }),
   events.VolumeDeleted.of(id, {}),

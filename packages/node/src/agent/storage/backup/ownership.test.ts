@@ -38,6 +38,13 @@ it.for([
   expect(backupsFor({ ...order, volume, owner }, [ofShop], volume)).toHaveLength(isListed ? 1 : 0);
 });
 
+it("a volume with another id keeps the backups of its former name, but gets none of that name's next holder", () => {
+  const formerFullNames = [{ name: "shop/db.0.data", until: 5 }];
+  const owner = { application: "store", formerNames: ["shop"], renamedVolumes: [], fullName: "store/db.0.data", formerFullNames };
+  const both = [ofShop, { ...ofShop, id: "late", at: 6 }];
+  expect(backupsFor({ ...order, owner }, both, order.volume).map((backup) => backup.id)).toEqual(["a1"]);
+});
+
 it("a rebuilt cluster does not see what the old one has backed up since", () => {
   const replacedClusters = [{ id: "c1", at: 5 }];
   const both = [ofShop, { ...ofShop, id: "late", at: 6 }];

@@ -2,6 +2,7 @@
  * Which of a repository's backups are a volume's own (docs/internals/storage/volume-backups.md#owners). The first rule that fits decides:
  *
  * 1. A backup with the volume's full name is its own, under whatever id, unless a volume that was renamed since has made it.
+ *    A former full name counts until its rename, because another application may have had that name afterwards.
  * 2. Any other backup of another id does not concern the volume.
  * 3. A backup that this cluster made since the catalog's first is its own. The volume may have been handed over with its data.
  * 4. The backup's application decides. Earlier releases wrote that only into sets, so the owner of their other backups is unknown.
@@ -75,7 +76,8 @@ function findByName({ volume, tenant, fullName, owner }: Asker, all: readonly St
   if (name === undefined || isAllDisks(from)) return [];
   return all.filter((stored) => {
     const [origin] = volumesOf(stored, tenant);
-    const hasName = (stored.tags.get("volume-name") ?? stored.tags.get("set-volume")) === name;
-    return hasName && origin !== undefined && owner?.renamedVolumes.includes(origin) !== true;
+    const label = stored.tags.get("volume-name") ?? stored.tags.get("set-volume");
+    const hadName = owner?.formerFullNames?.some((former) => former.name === label && stored.at < former.until) === true;
+    return (label === name || hadName) && origin !== undefined && owner?.renamedVolumes.includes(origin) !== true;
   });
 }
