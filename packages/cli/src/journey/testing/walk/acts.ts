@@ -70,6 +70,7 @@ const rename = (setting: "name" | "databaseName", prefix: string): Move => ({
   worksWhile: anyAbsence,
   expect(application, { period }) {
     application.followsGit = false;
+    application.renamedIn = period;
     expected.change(application, { [setting]: `${prefix}${period}` });
   },
   async run(scene) {

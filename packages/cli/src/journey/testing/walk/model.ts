@@ -39,6 +39,8 @@ export interface Application {
   /** A `removed` application has left its volumes. Of an `absent` one only backups can be left. */
   presence: "deployed" | "removed" | "absent";
   settings: Settings;
+  /** The period in which it or its database last got another name, or 0. */
+  renamedIn: number;
   stopped: "nothing" | "worker" | "database" | "all";
   /** A release that was deployed while all was stopped waits for its migration. */
   isReleaseQueued: boolean;
@@ -64,6 +66,8 @@ export interface ClusterBackup {
   /** Of the deployed applications, by owner. */
   readonly settings: Readonly<Record<string, Settings>>;
   readonly stopped: Readonly<Record<string, Application["stopped"]>>;
+  /** The applications whose volumes it records. A removed one is among them. */
+  readonly owners: readonly string[];
 }
 
 export interface Model {
@@ -93,6 +97,7 @@ export const newApplication = (owner: string): Application => ({
   copyOf: null,
   presence: "absent",
   settings: { name: owner, databaseName: "db", release: 0, instances: 1, key: 0 },
+  renamedIn: 0,
   stopped: "nothing",
   isReleaseQueued: false,
   hasFailedMigration: false,
@@ -168,8 +173,11 @@ export function purge(application: Application, model: Model): void {
   application.snapshot = null;
   application.wholeSnapshot = null;
   application.replaced = {};
-  // A backup of the cluster has no data, so it cannot bring this application back.
-  model.clusterBackups = model.clusterBackups.filter(({ settings }) => !(application.owner in settings));
+  // Its renames go with it, so a new application of its name finds only the backups that were made since.
+  application.backups = application.backups.filter(({ period }) => period > application.renamedIn);
+  if (application.renamedIn > 0) application.newestBackups = {};
+  // A backup of the cluster has no data, so it would bring back records of volumes on which no instance starts.
+  model.clusterBackups = model.clusterBackups.filter(({ owners }) => !owners.includes(application.owner));
 }
 
 export function backUp(application: Application, { period }: Model): void {
@@ -224,7 +232,8 @@ export function rebuildCluster(model: Model): void {
 export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
   const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));
-  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped }];
+  const owners = model.applications.filter(({ presence }) => presence !== "absent").map(({ owner }) => owner);
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, owners }];
 }
 
 /** A restore stops what the backup has as stopped, and starts nothing. Null if that is worker and database, which the model cannot express. */
@@ -242,6 +251,8 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
     application.followsGit = false;
     if (settings !== undefined) {
       const hasOtherRelease = isDeployed(application) && application.settings.release !== settings.release;
+      const { name, databaseName } = application.settings;
+      if (name !== settings.name || databaseName !== settings.databaseName) application.renamedIn = model.period;
       // The secrets of a removed application's volumes keep their values.
       application.settings = application.presence === "removed" ? { ...settings, key: application.settings.key } : settings;
       application.presence = "deployed";
