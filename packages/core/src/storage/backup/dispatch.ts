@@ -31,7 +31,7 @@ import {
   type VolumeJob,
   type VolumeJobRow,
 } from "../job/state.ts";
-import { volumes } from "../volume/state.ts";
+import { volumes, type Volume } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
@@ -40,6 +40,7 @@ import { listMisdated } from "./dates.ts";
 import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./generated-secrets.ts";
 import { keepingTerms, whyNotKept } from "./replaced-data.ts";
+import { keptCopyRefusal } from "./set-aside.ts";
 import { catalogOf } from "./state.ts";
 import {
   borrowsClusterSecrets,
@@ -111,8 +112,12 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   const asked = "node" in task ? task.node : undefined;
   const protection = whyProtected(world, asked ?? home ?? "");
   if (protection !== null) return { waits: protection };
-  if (task.kind === "reclaim")
+  if (task.kind === "reclaim") {
+    // A migration may have left its copy there since the request.
+    const keptCopy = keptCopyRefusal(world, volume, task.node);
+    if (keptCopy !== null) return { waits: `${keptCopy.message}; ${keptCopy.hint}` };
     return isResponding(world, task.node) ? { node: task.node } : { waits: `${task.node} does not answer` };
+  }
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
     return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
@@ -162,13 +167,16 @@ export function findAgentFault(world: World, volume: string, task: JobTask, node
 
 export const isTooOld = (world: World, node: string): boolean => !agentSupports(world, node, "volumeBackups");
 
-/** An instance needs all its volumes on one node. */
-function nodeOfSiblings(world: World, volume: string): string | undefined {
+const nodeOfSiblings = (world: World, volume: string): string | undefined =>
+  listSiblings(world, volume).find(({ row }) => isResponding(world, row.node))?.row.node;
+
+/** The local volumes of the volume's instance and of its group. They all need one node. */
+function listSiblings(world: World, volume: string): readonly Volume[] {
   const own = world
     .by(volumes, "workload", workloadOfVolume(world, volume))
     .filter(({ id }) => parentOf(id) === parentOf(volume));
   const siblings = [...own, ...volumesOfGroup(world, groupOfVolume(world, volume))];
-  return siblings.find(({ row }) => !isShared(row.driver) && isResponding(world, row.node))?.row.node;
+  return siblings.filter(({ row }) => !isShared(row.driver));
 }
 
 /** Whether a backup may create the repository: only if the volume's catalog knows no backup in it. */
@@ -311,7 +319,10 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
-  const moves = (job.row.vm?.disks ?? [job.row.volume]).flatMap((disk) => world.by(volumeMigrations, "volume", disk));
+  // The siblings must follow to this node. One that was made after a migration has no kept copy, while the others have.
+  const following = listSiblings(world, job.row.volume).flatMap(({ id, row }) => (row.node === node ? [] : id));
+  const arriving = [...(job.row.vm?.disks ?? [job.row.volume]), ...following];
+  const moves = arriving.flatMap((id) => world.by(volumeMigrations, "volume", id));
   const kept = moves.find(({ row }) => row.source.node === node);
   if (kept !== undefined && job.row.task.kind === "restore")
     return `it keeps its copy from migration ${kept.id}; delete that first`;

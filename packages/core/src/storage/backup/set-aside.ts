@@ -4,6 +4,7 @@ import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
+import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { asideTimeOf, keptSnapshotName } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
@@ -29,8 +30,16 @@ export function reclaimRefusal(world: World, volume: string, { node, time }: Pic
     return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
   if (!isResponding(world, node))
     return reject("conflict", `that data of ${volume} is on ${node}, which does not answer`, `see: aether node show ${node}`);
-  if (agentSupports(world, node, "reclaims")) return null;
-  return reject("feature_level", `the agent of ${node} is older than 0.8.0`, "see: aether cluster upgrade --help");
+  if (!agentSupports(world, node, "reclaims"))
+    return reject("feature_level", `the agent of ${node} is older than 0.8.0`, "see: aether cluster upgrade --help");
+  return keptCopyRefusal(world, volume, node);
+}
+
+/** A migration's copy lies at the volume's place. A swap would replace it, and the migration's note there would keep every instance off. */
+export function keptCopyRefusal(world: World, volume: string, node: string): Rejection | null {
+  if (!spareCopyHolders(world, volume).includes(node)) return null;
+  const hint = `to give that copy up, first: aether volume remove ${volume} --kept-copy`;
+  return reject("conflict", `${node} keeps a copy of ${volume} from a migration`, hint);
 }
 
 /** The restores whose replaced data the volume can go back to, oldest first. */
