@@ -339,6 +339,13 @@ describe("the other volumes of its users", () => {
     expect(moved(site, "web.0.own")).toEqual(["db.0.own", id, "web.0.own"]);
   });
 
+  it("migrate together after their application was removed, so that it can be deployed again", async () => {
+    const site = await deployed(volume() + withOwn("web") + withOwn("db"));
+    for (const service of ["web", "db"]) await site.order("RemoveService", service);
+    await site.pass(12_000);
+    for (const named of ["web.0.own", id]) expect(moved(site, named)).toEqual(["db.0.own", id, "web.0.own"]);
+  });
+
   it("must be on one node before their services share a volume", async () => {
     const apart = (name: string, node: string): string =>
       withOwn(name, `constraints = { nodes = ["${node}"] }`).replace('{ name = "uploads", path = "data" }, ', "");

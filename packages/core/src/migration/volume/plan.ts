@@ -52,6 +52,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import {
   findMismatch,
+  formerGroupVolumesOn,
   membersOf,
   ownVolumesOf,
   volumesOfGroup,
@@ -141,10 +142,10 @@ function resolveDestination({ row }: Volume, request: MoveRequest): Destination 
 /** The other local volumes of the instance and of its group on the same node, without those that it only reads from another workload. */
 function findCompanions(world: World, owner: Owner, volume: Volume): readonly Volume[] {
   const ownEntries = entriesOf(owner).filter((entry) => !isReader(entry));
-  const all = [
-    ...localVolumesOn(world, owner, ownEntries, volume.row.node),
-    ...groupVolumesOn(world, volume.id, volume.row.node),
-  ];
+  const own = localVolumesOn(world, owner, ownEntries, volume.row.node);
+  const hasGroup = groupOfVolume(world, volume.id).members.length > 0;
+  const others = hasGroup ? groupVolumesOn(world, volume.id, volume.row.node) : formerGroupVolumesOn(world, own, volume.row.node);
+  const all = [...own, ...others];
   return [...new Map(all.map((each) => [each.id, each])).values()].filter(({ id }) => id !== volume.id);
 }
 

@@ -15,7 +15,16 @@ import { noReservation, plus, type Reservation } from "../../workloads/bid/proto
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { entryFor, isReader, isShared, roomFor, storageKey, volumeIdOf } from "../../workloads/spec/storage.ts";
+import {
+  applicationVolumeIds,
+  entryFor,
+  isReader,
+  isShared,
+  roomFor,
+  storageKey,
+  volumeIdOf,
+} from "../../workloads/spec/storage.ts";
+import { isApplicationVolume, mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { mismatch, type Candidate } from "../../workloads/placement/eligibility.ts";
@@ -109,6 +118,27 @@ export function ownVolumesOf(world: World, { id: workload, spec }: Member): read
     .filter(({ row }) => row.wanted === "kept" && row.used && !isShared(row.driver))
     .filter(({ id }) => entryFor(workload, ownEntries, id) !== undefined);
 }
+
+/**
+ * A removed application has no groups, but the rows of its workloads still say which volumes were mounted together. If those were spread over
+ * several nodes, the application could not be deployed again.
+ */
+export function formerGroupVolumesOn(world: World, own: readonly Volume[], node: string): readonly Volume[] {
+  const reached = new Map(own.map((volume) => [volume.id, volume]));
+  // The loop also visits what it adds to the map.
+  for (const volume of reached.values()) {
+    if (!isApplicationVolume(world, volume.id)) continue;
+    for (const { id, row } of mountingWorkloads(world, volume.id)) {
+      const ofApplication = applicationVolumeIds(row.spec.template).flatMap((each) => world.get(volumes, each) ?? []);
+      const mounted = [...ofApplication, ...ownVolumesOf(world, { id, spec: row.spec, instances: row.spec.replicas })];
+      for (const each of mounted) if (hasLocalDataOn(each, node)) reached.set(each.id, each);
+    }
+  }
+  return [...reached.values()];
+}
+
+const hasLocalDataOn = ({ row }: Volume, node: string): boolean =>
+  row.node === node && row.wanted === "kept" && row.used && !isShared(row.driver);
 
 /** The room of all instances, without their volumes. Jobs take turns as a rule, so only the one with the most memory counts. */
 export function roomOfMembers(world: World, { members }: Group): Reservation {
