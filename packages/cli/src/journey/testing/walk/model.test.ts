@@ -4,8 +4,9 @@ import { compareRows, newModel, shouldServe, type Store } from "./model.ts";
 import { applyStep, parseStep } from "./steps.ts";
 
 /** The first step has the period 1. */
-const shopAfter = (...names: readonly string[]) =>
-  names.reduce((model, name) => applyStep(parseStep(`${name}@0`), model), newModel()).applications[0];
+const modelAfter = (...names: readonly string[]) =>
+  names.reduce((model, name) => applyStep(parseStep(`${name}@0`), model), newModel());
+const shopAfter = (...names: readonly string[]) => modelAfter(...names).applications[0];
 const rowsOf = (...periods: readonly number[]): readonly string[] => periods.map((period) => `shop.${period}.1`);
 
 /** With one acknowledged row in each period: those that must be there, and those that must be gone. */
@@ -53,6 +54,11 @@ describe("the walk's model", () => {
     expect(shopAfter(...steps).settings).toMatchObject({ name: "shop", release: 1 });
     expect(shouldServe(shopAfter(...steps), "worker")).toBe(false);
     expect(demandsAfter(steps).gone).toEqual([]);
+  });
+
+  it("a backup of the cluster is given up with the volumes that it records, also those of a removed application", () => {
+    const steps = ["create:same", "remove:keep", "back-up-cluster:now", "remove:purge"];
+    expect(modelAfter(...steps).clusterBackups).toEqual([]);
   });
 
   it("a restore of the cluster stops what was stopped at its backup", () => {
