@@ -100,7 +100,10 @@ export async function migrate(
     scene,
     volumes.filter(({ node }) => node === volume.node),
   );
-  const targets = nodes.present.filter((name) => name !== volume.node && !volume.leftovers.some(({ node }) => node === name));
+  const canTake = (name: string): boolean => name !== volume.node && !volume.leftovers.some(({ node }) => node === name);
+  // The node that is away may be the only one without data set aside.
+  if (!nodes.present.some(canTake)) await nodes.bringBack();
+  const targets = nodes.present.filter(canTake);
   const countVolumes = (name: string): number => volumes.filter(({ node }) => node === name).length;
   const [emptiest] = targets.toSorted((one, other) => countVolumes(one) - countVolumes(other));
   await aether(
