@@ -411,6 +411,7 @@ const entries = [
   ["DeploymentCountersNoted", { noun: "deployment", times: [] }],
   ["DeploymentJudged", { noun: "deployment", times: [] }],
   ["DeploymentStandInChanged", { noun: "deployment", times: [] }],
+  ["DeploymentStageInterrupted", { noun: "deployment", times: [] }],
   ["DeploymentForgotten", { noun: "deployment", times: [] }],
   ["DashboardLinkCreated", { noun: "dashboard", times: ["notAfter", "until"] }],
   ["DashboardSessionOpened", { noun: "dashboard", times: ["until"] }],

@@ -238,6 +238,7 @@ export const featureTable = {
   dnsProxy: { level: 8, agents: true, title: "DNS proxies for Compose services" },
   clientCounts: { level: 8, title: "counts of requests by client" },
   ignoredClients: { level: 8, title: "blueprints with `ignore_single_client`" },
+  interruptedStages: { level: 8, title: "deployments that outlast a restart or a move of their only instance" },
   imageTags: { level: 8, title: "tags beside the digests of images" },
   completedServices: { level: 8, title: "services that run once" },
   processSettings: { level: 8, agents: true, title: "`ulimits` and `groups` of containers" },

@@ -55,11 +55,14 @@ export interface Deadline {
 
 /**
  * The deadline of a candidate that has traffic and no ready instance. It waits one evaluation interval, so that a killed instance can come
- * back.
+ * back. Instances that an order has taken down get as long as a start may take, which after scaling to 0 begins at `scaledAt`.
  */
-export function outageDeadline({ ready, size, placements }: Side, row: DeploymentRow): Deadline | undefined {
+export function outageDeadline({ ready, size, placements }: Side, row: DeploymentRow, scaledAt = 0): Deadline | undefined {
   if (ready.length > 0 || size === 0 || row.split === null) return undefined;
-  const at = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since)) + row.rollout.evaluateMs;
+  const { evaluateMs, startMs } = row.rollout;
+  const downSince = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since));
+  const interruptedAt = row.stage?.interruptedAt;
+  const at = interruptedAt === undefined ? downSince + evaluateMs : Math.max(downSince, interruptedAt, scaledAt) + startMs;
   const last = placements.find((each) => isActive(each.row));
   return { at, reason: () => `no instance is healthy${last === undefined ? "" : `; ${nameOf(last)}: ${statusText(last)}`}` };
 }

@@ -25,6 +25,7 @@ import {
 } from "./candidate-health.ts";
 import { mayStillFail, waitsForSiblings } from "./hold.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
+import { interruptStage } from "./stage-start.ts";
 import type { Service } from "./state.ts";
 import { findSuspensionDeadline, recordStandIn } from "./suspension-deadline.ts";
 import { hasOnly } from "./workload-plan.ts";
@@ -54,6 +55,9 @@ export function advanceDeployment(s: Situation): readonly DomainEvent[] {
   if (state === "draining")
     return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
   if (candidate === undefined) return [];
+  // This comes first, because the interruption extends the deadline of a candidate without instances.
+  const interruption = interruptStage(s.world, s.service, s.deployment, candidate);
+  if (interruption !== undefined) return interruption;
   const rollback = allows(state, "rollback-requested") ? rollbackIfFailed(s, candidate) : undefined;
   return rollback ?? byState[state]?.(s, candidate) ?? [];
 }
@@ -80,7 +84,7 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
   const outage =
     sides.stable === undefined
       ? firstHoldDeadline(world, candidate, row, now)
-      : (outageDeadline(candidate, row) ?? unreadyDeadline(candidate, row));
+      : (outageDeadline(candidate, row, service.row.scaled?.at) ?? unreadyDeadline(candidate, row));
   const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
   // A service that is started while it waits for its siblings has no ready instance yet. The start has a deadline of its own.
   const isStarting = row.state === "holding" && service.row.order?.kind === "start";

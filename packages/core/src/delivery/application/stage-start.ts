@@ -1,14 +1,20 @@
 /**
  * Decides from when a stage is measured. A service that takes a release while it is stopped gives all traffic to a candidate without
- * instances. The entrances count each request as that candidate's error, which says nothing about the release.
+ * instances. The entrances count each request as that candidate's error, which says nothing about the release. The same holds while an
+ * order keeps a candidate's instances down: a restart for a changed secret, a move to another node, or scaling to 0.
  */
-import { phaseOf, type Deployment } from "../deployment/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { isActive, type Placement } from "../../workloads/placement/state.ts";
+import { DeploymentStageInterrupted } from "../deployment/events.ts";
+import { isInDoubt } from "../deployment/siblings.ts";
+import { isWithheld, phaseOf, type Deployment } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { isConfirmed } from "../routing/confirmation.ts";
-import { computeSides, hasAllTraffic } from "./sides.ts";
-import { services } from "./state.ts";
+import { computeSides, hasAllTraffic, type Side } from "./sides.ts";
+import { services, type Service } from "./state.ts";
 
 /** Whether the stage must not get its baseline yet. It has no verdict until then, and earlier requests never count. */
 export function awaitsInstances(world: World, { id, row }: Deployment): boolean {
@@ -21,6 +27,28 @@ export function awaitsInstances(world: World, { id, row }: Deployment): boolean 
   // An entrance turns visitors away until it has learnt of the started instances. A late entrance must not delay the verdicts of a shift.
   const isEntranceBehind = phaseOf(row) === "holding" && !isConfirmed(world, service.id);
   return isEntranceBehind || !hasAllTraffic(world, service, candidate);
+}
+
+/** Drops the stage's baseline when an order has left the candidate without instances. Undefined if the stage goes on as it is. */
+export function interruptStage(
+  world: World,
+  service: Service,
+  { id, row }: Deployment,
+  candidate: Side,
+): readonly DomainEvent[] | undefined {
+  if (row.stage === null || row.stage.interruptedAt !== undefined || row.split !== whole) return undefined;
+  // A stopped service has not been measured yet, and its start has a deadline of its own.
+  if (service.row.isStopped === true) return undefined;
+  // An order must not clear a candidate that the next verdict may roll back.
+  if (isInDoubt(row) || isWithheld(row)) return undefined;
+  const isDownByOrder = candidate.ready.length === 0 && (candidate.size === 0 || candidate.placements.some(obeysOrder));
+  return isDownByOrder && supports(world, "interruptedStages") ? [DeploymentStageInterrupted.of(id, {})] : undefined;
+}
+
+/** Whether it stops for a move, or has a restart before it. */
+function obeysOrder({ row }: Placement): boolean {
+  if (row.stop === "moved") return row.ended === null;
+  return isActive(row) && row.report !== null && row.report.state.run !== row.run;
 }
 
 /** Since when the candidate can have had requests in this stage. That is later than the stage's start if the service was stopped then. */

@@ -53,6 +53,8 @@ export const DeploymentStandInChanged = defineEvent({
   type: "DeploymentStandInChanged",
   fields: { isServing: Schema.Boolean },
 });
+/** An order has taken all instances from a candidate with all traffic. Its stage is measured anew once they are back. */
+export const DeploymentStageInterrupted = defineEvent({ v: 1, level: 8, type: "DeploymentStageInterrupted", fields: {} });
 export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
 
 export const deploymentEvents = [
@@ -61,6 +63,7 @@ export const deploymentEvents = [
   DeploymentCountersNoted,
   DeploymentJudged,
   DeploymentStandInChanged,
+  DeploymentStageInterrupted,
   DeploymentForgotten,
 ];
 export type DeploymentEvent = EventOf<(typeof deploymentEvents)[number]>;

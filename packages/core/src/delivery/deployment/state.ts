@@ -17,6 +17,8 @@ export interface Stage {
   /** The proxies' counters at the start of the stage. */
   readonly baseline: readonly TrafficReading[] | null;
   readonly judged: (Judgement & { readonly at: number }) | null;
+  /** When an order took the candidate's instances away. Absent once the stage has a baseline again. Feature level 8. */
+  readonly interruptedAt?: number;
 }
 
 /** A candidate that may be worse for only one client waits, and the stable release takes its traffic if it can. Feature level 8. */
@@ -166,8 +168,14 @@ export function evolveDeployment(
   switch (event.type) {
     case "DeploymentAdvanced":
       return { ...advanced(row, event, context), timeline: noted({ what: event.state, step: event.step, text: event.reason }) };
-    case "DeploymentCountersNoted":
-      return { ...row, stage: row.stage && { ...row.stage, baseline: event.readings } };
+    case "DeploymentCountersNoted": {
+      if (row.stage === null) return row;
+      const { interruptedAt: _interruptedAt, ...stage } = row.stage;
+      return { ...row, stage: { ...stage, baseline: event.readings } };
+    }
+    case "DeploymentStageInterrupted":
+      // The new id drops the measurements that are under way. `since` stays, because the hold counts from it.
+      return { ...row, stage: row.stage && { ...row.stage, id: context.index, baseline: null, judged: null, interruptedAt: at } };
     case "DeploymentJudged": {
       const { type: _type, v: _v, id: _id, ...judgement } = event;
       const timeline = noted({ what: judgement.verdict, step: row.step, text: judgement.why, judgement });
@@ -237,8 +245,10 @@ function stageAfter(
   // Resuming a deployment that waited for another reason than a pause measures its step again.
   const isRepeated = trigger === "resume-requested" && waiting?.for !== "paused" && state === "observing";
   // A stage begins already with the shift, because the other entrances send the candidate traffic while one is late.
-  if (state === "shifting" || trigger === "routing-confirmed" || isRepeated)
-    return { id: index, since: at, baseline: null, judged: null };
+  if (state === "shifting" || trigger === "routing-confirmed" || isRepeated) {
+    const interruptedAt = stage?.interruptedAt;
+    return { id: index, since: at, baseline: null, judged: null, ...(interruptedAt !== undefined && { interruptedAt }) };
+  }
   // A promotion drops the stage, so that a verdict which a person has overruled is not evaluated again.
   return trigger === "promoted" || !allows(state, "stage-failed") ? null : stage;
 }

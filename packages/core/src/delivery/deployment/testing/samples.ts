@@ -6,6 +6,7 @@ import {
   DeploymentForgotten,
   DeploymentJudged,
   DeploymentRequested,
+  DeploymentStageInterrupted,
   DeploymentStandInChanged,
 } from "../events.ts";
 
@@ -29,5 +30,6 @@ export const samples = [
     slowMs: 20,
   }),
   DeploymentStandInChanged.of("web.2", { isServing: true }),
+  DeploymentStageInterrupted.of("web.2", {}),
   DeploymentForgotten.of("web.2", {}),
 ];
