@@ -9,6 +9,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeKeptFor, VolumeOwnerRenamed, VolumeRenamed } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { listVolumesIn } from "../../workloads/names/application-names.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadRenamed } from "../../workloads/workload/events.ts";
@@ -61,24 +62,17 @@ export function renameApplication(world: World, application: Application, to: st
 
 function recordOnVolumes(world: World, application: Application, to: string): readonly DomainEvent[] {
   if (!supports(world, "ownerNames")) return [];
-  const renamed = listVolumes(world, application).map(({ id }) => VolumeOwnerRenamed.of(id, { from: application.name, to }));
+  const renamed = listVolumesIn(world, application).map(({ id }) => VolumeOwnerRenamed.of(id, { from: application.name, to }));
   return [...renamed, ...recordFormerNames(world, application, `${application.name}/`)];
 }
 
 /** Of the volumes whose full names begin with `prefix`. By such a name a volume finds the backups that were made under another id. */
 function recordFormerNames(world: World, application: Application, prefix: string): readonly DomainEvent[] {
   if (!supports(world, "ownerNames")) return [];
-  return listVolumes(world, application).flatMap(({ id }) => {
+  return listVolumesIn(world, application).flatMap(({ id }) => {
     const formerName = fullNameOfPart(world, id);
     return formerName?.startsWith(prefix) === true ? VolumeRenamed.of(id, { formerName }) : [];
   });
-}
-
-function listVolumes(world: World, application: Application): readonly Volume[] {
-  const inUse = scopedNamesIn(world, application.name)
-    .flatMap(({ id }) => world.by(volumes, "workload", id))
-    .filter(({ row }) => row.keptFor === undefined && row.tenant === application.tenant);
-  return [...inUse, ...keptVolumes(world, application)];
 }
 
 /** Of a service or a job, also one that has been removed and whose volumes are kept. */

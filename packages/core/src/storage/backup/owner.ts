@@ -5,7 +5,7 @@
 import { agentSupports } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { listRenamedFrom } from "../../workloads/names/application-names.ts";
+import { listDataOwnerNames, listRenamedFrom } from "../../workloads/names/application-names.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import type { Terms } from "../job/events.ts";
 import { isAllDisks, ownerListMax } from "../job/limits.ts";
@@ -16,13 +16,14 @@ import { settings } from "../../cluster/setting/state.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 
 /** What the node needs to tell the backups of the job's source from those of its id's other holders. */
-export function ownerTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "owner"> {
+export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow, node: string): Pick<Terms, "owner"> {
   if (!usesRepository(task) && task.kind !== "reclaim") return {};
   if (!supports(world, "dataOwners") || !agentSupports(world, node, "dataOwners")) return {};
   const from = "from" in task ? task.from : volume;
   const source = isAllDisks(from) && parentOf(from) === parentOf(volume) ? volume : from;
-  const [application, ...formerNames] = ownerNamesOf(world, source) ?? [];
+  const [application] = ownerNamesOf(world, source) ?? [];
   if (application === undefined) return {};
+  const formerNames = listDataOwnerNames(world, application, tenant).filter((name) => name !== application);
   // Only the job that makes a backup tells its size.
   const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
   const formerFullNames = world.get(volumes, source)?.row.formerFullNames;

@@ -1,7 +1,9 @@
 /** Ids are given out again, and names change. What outlives a service is labelled with its application's name, and compared with these. */
 import { services, type Service } from "../../delivery/application/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { scopedNamesIn } from "./names.ts";
 
 /** Stands for the application of a workload that has none. */
 export const noApplication = "";
@@ -12,7 +14,24 @@ export function listApplicationNames(world: World, application: string): readonl
   return [...new Set([application, ...formerNames.flatMap((fullName) => fullName.split("/", 1))])];
 }
 
-/** The same for a workload's application. Undefined for the release of a service that has been removed. */
+/** The same, with the names that only its volumes remember. Services forget them when they are removed, or when a restore undoes a rename. */
+export function listDataOwnerNames(world: World, application: string, tenant: string | null): readonly string[] {
+  const records = listVolumesIn(world, { name: application, tenant }).map(({ row }) => row.ownerNames ?? []);
+  // A record without the present name is that of an earlier owner.
+  const recorded = records.filter((names) => names.includes(application)).flat();
+  return [...new Set([...listApplicationNames(world, application), ...recorded])];
+}
+
+/** The volumes of the application's services and jobs, and those that are kept for it. */
+export function listVolumesIn(world: World, { name, tenant }: { name: string; tenant: string | null }): readonly Volume[] {
+  const inUse = scopedNamesIn(world, name)
+    .flatMap(({ id }) => world.by(volumes, "workload", id))
+    .filter(({ row }) => row.keptFor === undefined);
+  const kept = world.by(volumes, "keptFor", name).filter(({ row }) => row.wanted === "kept");
+  return [...inUse, ...kept].filter(({ row }) => row.tenant === tenant);
+}
+
+/** `listApplicationNames` for a workload's application. Undefined for the release of a service that has been removed. */
 export function listOwnerNames(world: World, { service, application }: WorkloadSpec): readonly string[] | undefined {
   const name = service === undefined ? (application ?? noApplication) : world.get(services, service)?.row.application;
   return name === undefined ? undefined : listApplicationNames(world, name);

@@ -1,5 +1,6 @@
 import { alertExpiry } from "@aether/core/internal/monitoring/alert/decide";
 import { silencePatterns } from "@aether/core/internal/monitoring/alert/state";
+import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
@@ -100,6 +101,16 @@ it("a volume's order has each full name that a rename of its service or applicat
   await site.order("RenameApplication", "blog", { to: "news" });
   const formerFullNames = ["blog/db.0.data", "blog/main.0.data"].map((name) => ({ name, until: expect.any(Number) }));
   expect(await ownerInOrder(site, id)).toMatchObject({ fullName: "news/main.0.data", formerFullNames });
+});
+
+it("a renamed application that is removed and deployed again still owns the backups of its former name", async () => {
+  const site = await backedUpBlog();
+  await site.order("RenameApplication", "blog", { to: "news" });
+  await site.order("RemoveService", "db");
+  await site.pass(20_000);
+  await site.deploy(blueprintOf("news"));
+  expect(showSets(site.world, { application: "news" }).backups.map(({ madeFor }) => madeFor)).toEqual([undefined]);
+  expect(await ownerInOrder(site, id)).toMatchObject({ application: "news", formerNames: ["blog"] });
 });
 
 describe("the silences of a service and its volume", () => {

@@ -23,9 +23,9 @@ import {
 } from "./commands.ts";
 import { backupRefusal, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
 import { findHoldOn } from "./jobs.ts";
-import { listKnownSets, listMembers, type KnownSet, type Member, type Scope, listSnapshotMembers } from "./scope.ts";
+import { listKnownSets, listMembers, type KnownSet, type Member, type Scope, listSnapshotMembers, servicesOf } from "./scope.ts";
 import { SetsShown, type SetShown, SnapshotsShown } from "./shapes.ts";
-import { listApplicationNames } from "../../../workloads/names/application-names.ts";
+import { listDataOwnerNames } from "../../../workloads/names/application-names.ts";
 import { listKnownSnapshots, snapshotRefusal } from "./snapshots.ts";
 import { findUndo } from "./undo.ts";
 
@@ -123,11 +123,12 @@ export function showSets(world: World, scope: Scope): SetsShown {
   const { members, unfilled, leftOut } = membership;
   const withData = listSnapshotMembers(world, scope).members;
   const hold = findHoldOn(world, [...withData, ...unfilled]);
+  const ownNames = listDataOwnerNames(world, scope.application, servicesOf(world, scope)[0]?.row.tenant ?? null);
   return {
     volumes: members.map((member) => showVolume(world, member)),
     ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
-    backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known)),
+    backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known, ownNames)),
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
@@ -135,11 +136,10 @@ export function showSets(world: World, scope: Scope): SetsShown {
   };
 }
 
-function showSet(world: World, scope: Scope, known: KnownSet): SetShown {
+function showSet(world: World, scope: Scope, known: KnownSet, ownNames: readonly string[]): SetShown {
   const { id, at, missing } = known;
   const backups = [...known.backups.values()];
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
-  const ownNames = listApplicationNames(world, scope.application);
   const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && !ownNames.includes(name));
   return {
     id,
