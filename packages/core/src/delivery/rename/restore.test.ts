@@ -5,9 +5,11 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { consentTo } from "../../storage/consent/commands.ts";
 import { ownerOfVolume } from "../../storage/consent/volume.ts";
-import { VolumeDeleted, VolumeKeptFor } from "../../storage/volume/events.ts";
+import { VolumeDeleted, VolumeKeptFor, type VolumeEvent } from "../../storage/volume/events.ts";
 import { volumeBackup } from "../../storage/volume/restore.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import type { VolumeRow } from "../../storage/volume/row.ts";
+import { evolveVolume, volumes } from "../../storage/volume/state.ts";
+import { operator } from "../../testing/rules-bench.ts";
 import { fullNameOfVolume } from "../../workloads/names/application-volumes.ts";
 import { RemoveService } from "../application/commands.ts";
 import { serviceBackup } from "../application/restore.ts";
@@ -121,4 +123,26 @@ it("a rename makes room for them", () => {
   bench.rename();
   expect(bench.restore()).toEqual(asInBackup);
   expect(fullNameOfVolume(bench.world, "shop-2._app.uploads")).toBe("new-shop/uploads");
+});
+
+it("a new cluster gets a volume's former names, by which it finds its backups", () => {
+  const bench = new Bench();
+  bench.rename();
+  bench.rename();
+  const { row } = bench.world.get(volumes, uploads)!;
+  const events = volumeBackup.restore(uploads, undefined, volumeBackup.wanted(row));
+  if (typeof events === "string") throw new Error(events);
+  const later = { index: 1, at: row.formerFullNames!.at(-1)!.until + 1, actor: operator };
+  const rebuilt = events.reduce<VolumeRow | undefined>(
+    (each, event) => evolveVolume(each, event as VolumeEvent, later),
+    undefined,
+  );
+  expect(rebuilt).toMatchObject({ ownerNames: ["shop", "new-shop", "new-new-shop"], formerFullNames: row.formerFullNames });
+});
+
+it("a restore does not take a volume's former names for a move", () => {
+  const bench = new Bench();
+  const wanted = volumeBackup.wanted(bench.world.get(volumes, "db.0.data")!.row);
+  bench.rename();
+  expect(volumeBackup.restore("db.0.data", bench.world.get(volumes, "db.0.data")!.row, wanted)).toEqual([]);
 });

@@ -150,12 +150,12 @@ export const VolumeOwnerRenamed = defineEvent({
   fields: { from: Name, to: Name },
 });
 
-/** A rename of its application or its service takes this full name from it. */
+/** A rename of its application or its service takes this full name from it. A restore gives the rename's time in `until`. */
 export const VolumeRenamed = defineEvent({
   v: 1,
   level: levelFor("ownerNames"),
   type: "VolumeRenamed",
-  fields: { formerName: text(255) },
+  fields: { formerName: text(255), until: Schema.optionalKey(Timestamp) },
 });
 
 /** It is this application's volume of that name, whichever services mount it. `VolumeKeptFor` with null ends that. */

@@ -1,9 +1,10 @@
 /** A backup holds where a volume lies, so that its instance finds the data again. It does not hold the data. */
 import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { levelFor } from "../../kernel/features.ts";
-import { NodeName } from "../../kernel/fields.ts";
+import { listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
 import {
@@ -20,11 +21,13 @@ import {
   VolumeMoved,
   VolumeNamed,
   VolumeOriginSet,
+  VolumeOwnerRenamed,
   VolumeRebound,
+  VolumeRenamed,
   VolumeUsed,
 } from "./events.ts";
 import { explainKeptProfile } from "./kept-profile.ts";
-import { findNamesake, unbound, unreplicated } from "./state.ts";
+import { findNamesake, ownerNamesMax, unbound, unreplicated } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
@@ -41,6 +44,8 @@ const Desired = Schema.Struct({
   keptFor: Schema.optionalKey(Name),
   keptAs: Schema.optionalKey(Name),
   shortName: Schema.optionalKey(Name),
+  ownerNames: Schema.optionalKey(listOf(Name, ownerNamesMax)),
+  formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), ownerNamesMax)),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
 });
@@ -63,6 +68,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...(row.keptFor !== undefined && { keptFor: row.keptFor }),
       ...(row.keptAs !== undefined && { keptAs: row.keptAs }),
       ...(row.shortName !== undefined && { shortName: row.shortName }),
+      ...(row.ownerNames && { ownerNames: row.ownerNames }),
+      ...(row.formerFullNames && { formerFullNames: row.formerFullNames }),
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
@@ -75,13 +82,15 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     ...(observed as Pick<VolumeRow, "wanted" | "index">),
   }),
   level: (wanted) => {
-    const { driver, requestedNode, formerly, keptFor } = wanted as typeof Desired.Type;
+    const { driver, requestedNode, formerly, keptFor, ownerNames, formerFullNames } = wanted as typeof Desired.Type;
+    if ((ownerNames ?? formerFullNames) !== undefined) return levelFor("ownerNames");
     if (keptFor !== undefined) return levelFor("dataProtection");
     if (formerly !== undefined || driver === "drbd") return levelFor("volumeMigration");
     if (requestedNode !== undefined) return levelFor("standaloneVolumes");
     return driver === "qcow2" ? levelFor("volumeSettings") : levelFor("volumes");
   },
   restore: (id, now, wanted, world) => {
+    if (now !== undefined && differsOnlyInRenames(now, wanted)) return [];
     if (now !== undefined) return restoreNames(id, now, wanted) ?? "a restore never deletes or moves a volume";
     const namesake = world !== undefined && Schema.is(Desired)(wanted) ? findNamesake(world, id, wanted) : undefined;
     if (namesake !== undefined) return `it was deleted, and ${namesake} has its name now`;
@@ -101,6 +110,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         keptFor,
         keptAs,
         shortName,
+        ownerNames = [],
+        formerFullNames = [],
         ...binding
       }) => [
         isStandalone(id) || node === unbound
@@ -115,6 +126,9 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
           ? []
           : [VolumeKeptFor.of(id, { application: keptFor, ...(keptAs !== undefined && { shortName: keptAs }) })]),
         ...(keptFor === undefined || shortName === undefined ? [] : [VolumeNamed.of(id, { application: keptFor, shortName })]),
+        // Without its former names it would not find the backups that were made under them.
+        ...ownerNames.slice(1).map((to, index) => VolumeOwnerRenamed.of(id, { from: ownerNames[index] ?? to, to })),
+        ...formerFullNames.map(({ name, until }) => VolumeRenamed.of(id, { formerName: name, until })),
         // It goes through its former places, and back.
         ...(formerly === undefined ? [] : [...formerly, storageOf(wanted as Storage)]).map((storage) =>
           VolumeRebound.of(id, { storage }),
@@ -124,6 +138,14 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     );
   },
 };
+
+/** A volume that exists keeps its record of renames, because its backups keep their labels when a restore undoes one. */
+function differsOnlyInRenames(now: VolumeRow, wanted: unknown): boolean {
+  const present = volumeBackup.wanted(now) as typeof Desired.Type;
+  return Schema.is(Desired)(wanted) && isSameJson(withoutRenames(present), withoutRenames(wanted));
+}
+
+const withoutRenames = ({ ownerNames: _ownerNames, formerFullNames: _formerFullNames, ...rest }: typeof Desired.Type) => rest;
 
 /** A restore undoes renames. A volume that kept the later name would be lost to its application, which would start an empty one. */
 function restoreNames(id: string, now: VolumeRow, wanted: unknown): readonly DomainEvent[] | undefined {

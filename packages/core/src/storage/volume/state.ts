@@ -179,7 +179,7 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeOwnerRenamed":
       return withOwnerNames(row, event.from, event.to);
     case "VolumeRenamed":
-      return withFormerFullName(row, event.formerName, context.at);
+      return withFormerFullName(row, event.formerName, event.until ?? context.at);
     case "VolumeNamed":
       return { ...row, keptFor: event.application, shortName: event.shortName, named: index };
     case "VolumeMountsChanged":
@@ -211,7 +211,7 @@ function withKeptFor({ keptAs: _keptAs, ...row }: VolumeRow, application: string
   return application === null ? released : { ...row, keptFor: application, ...(keptAs !== undefined && { keptAs }) };
 }
 
-const ownerNamesMax = 9;
+export const ownerNamesMax = 9;
 
 function withOwnerNames(row: VolumeRow, from: string, to: string): VolumeRow {
   // A list without the present name is that of an earlier owner.
