@@ -1,5 +1,6 @@
 /** A workload in a backup. One that the backup lacks is removed, never purged: it can be recovered, and keeps its volumes. */
 import * as Schema from "effect/Schema";
+import { supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { levelFor } from "../../kernel/features.ts";
@@ -8,6 +9,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
+import { listDataOwnerNames } from "../names/application-names.ts";
 import { specFeatureLevel } from "../spec/feature-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
@@ -46,10 +48,11 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
     const { spec, stoppedSlots } = wanted as Desired;
     return stoppedSlots === undefined ? specFeatureLevel(spec) : levelFor("stopsAndStarts");
   },
-  restore: (id, now, wanted) => {
+  restore: (id, now, wanted, world) => {
     // A release that the cluster has is left to its service, which stops nothing that has traffic.
     if (now?.spec.service !== undefined) return [];
-    if (wanted === undefined) return now === undefined || isRemoved(now.wanted) ? [] : [WorkloadRemoved.of(id, {})];
+    const isLacking = wanted === undefined || (now !== undefined && world !== undefined && isEarlierHolder(world, now, wanted));
+    if (isLacking) return now === undefined || isRemoved(now.wanted) ? [] : [WorkloadRemoved.of(id, {})];
     return decoded(
       Desired,
       wanted,
@@ -60,6 +63,17 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   },
   check: (before, after, changed) => strayJobRefusal(before, after, changed) ?? jobMountsRefusal(before, after, changed),
 };
+
+/**
+ * Whether the backup has another application's removed job under this id. A job's spec says whose its volumes are, so that job's spec would
+ * hand them over unasked. Without the volumes' record of renames, a renamed application cannot be told from another.
+ */
+function isEarlierHolder(world: World, { spec }: WorkloadRow, wanted: unknown): boolean {
+  if (spec.application === undefined || !supports(world, "ownerNames") || !Schema.is(Desired)(wanted)) return false;
+  const earlier = wanted.spec.application;
+  if (wanted.state !== "removed" || earlier === undefined) return false;
+  return !listDataOwnerNames(world, spec.application, spec.tenant ?? null).includes(earlier);
+}
 
 function jobMountsRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
   for (const id of changed) {
