@@ -61,6 +61,11 @@ describe("the walk's model", () => {
     expect(modelAfter(...steps).clusterBackups).toEqual([]);
   });
 
+  it("a restore of the cluster takes back the name of an application that its backup has as removed", () => {
+    const steps = ["create:same", "remove:keep", "back-up-cluster:now", "create:same", "rename:application"];
+    expect(shopAfter(...steps, "restore-cluster:newest")).toMatchObject({ presence: "removed", settings: { name: "shop" } });
+  });
+
   it("a restore of the cluster stops what was stopped at its backup", () => {
     expect(shopAfter("create:same", "stop:worker", "back-up-cluster:now", "start:all", "restore-cluster:newest").stopped).toBe(
       "worker",

@@ -68,6 +68,8 @@ export interface ClusterBackup {
   readonly stopped: Readonly<Record<string, Application["stopped"]>>;
   /** The applications whose volumes it records. A removed one is among them. */
   readonly owners: readonly string[];
+  /** Of the removed applications, by owner. */
+  readonly keptNames: Readonly<Record<string, Pick<Settings, "name" | "databaseName">>>;
 }
 
 export interface Model {
@@ -233,7 +235,9 @@ export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
   const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));
   const owners = model.applications.filter(({ presence }) => presence !== "absent").map(({ owner }) => owner);
-  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, owners }];
+  const removed = model.applications.filter(({ presence }) => presence === "removed");
+  const keptNames = Object.fromEntries(removed.map((application) => [application.owner, application.settings]));
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, owners, keptNames }];
 }
 
 /** A restore stops what the backup has as stopped, and starts nothing. Null if that is worker and database, which the model cannot express. */
@@ -242,6 +246,10 @@ export function stoppedAfter(backup: ClusterBackup, { owner, stopped }: Applicat
   if (earlier === "nothing" || earlier === stopped || stopped === "all") return stopped;
   return stopped === "nothing" || earlier === "all" ? earlier : null;
 }
+
+/** The manual does not say which name a database keeps that the backup has as removed, and that has been renamed since. */
+export const knowsDatabaseName = (backup: ClusterBackup, { owner, settings }: Application): boolean =>
+  (backup.keptNames[owner] ?? settings).databaseName === settings.databaseName;
 
 /** It changes no data. */
 export function restoreCluster(model: Model, backup: ClusterBackup): void {
@@ -260,6 +268,10 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
       // Web returns to its release by a deployment, which waits for the database.
       application.isReleaseQueued = hasOtherRelease && application.stopped === "database";
     } else if (application.presence === "deployed") remove(application);
+    // The volumes of a removed application get their old names back too.
+    const { name: keptName } = backup.keptNames[application.owner] ?? application.settings;
+    if (keptName !== application.settings.name) application.renamedIn = model.period;
+    change(application, { name: keptName });
   }
 }
 
