@@ -60,7 +60,9 @@ export interface Deadline {
 export function outageDeadline({ ready, size, placements }: Side, row: DeploymentRow, scaledAt = 0): Deadline | undefined {
   if (ready.length > 0 || size === 0 || row.split === null) return undefined;
   const { evaluateMs, startMs } = row.rollout;
-  const downSince = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since));
+  // An instance that fails its readiness check stays in its phase, so only its last receipt says since when.
+  const changedAt = placements.map((each) => (isUnready(each.row) ? each.at : each.row.since));
+  const downSince = Math.max(row.stage?.since ?? row.since, ...changedAt);
   const interruptedAt = row.stage?.interruptedAt;
   const at = interruptedAt === undefined ? downSince + evaluateMs : Math.max(downSince, interruptedAt, scaledAt) + startMs;
   const last = placements.find((each) => isActive(each.row));

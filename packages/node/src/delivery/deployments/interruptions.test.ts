@@ -42,7 +42,7 @@ async function scaleToZeroAndBack(site: Site): Promise<void> {
 
 async function interruptWorker(interrupt: (site: Site) => Promise<void>): Promise<Site> {
   const site = await holdingSite();
-  const [before] = site.world.by(placements, "workload", "worker").filter(({ row }) => isActive(row));
+  const before = site.world.by(placements, "workload", "worker").find(({ row }) => isActive(row));
   site.reportOf = ({ id, row }) =>
     row.workload === "worker" && (id !== before?.id || row.run !== before.row.run) ? { phase: "starting" } : {};
   await interrupt(site);
@@ -74,4 +74,14 @@ it("a candidate is measured again after a restart", async () => {
   site.sharedFault = "0.5";
   await site.pass(30_000);
   expect(site.deployment("worker.2").timeline.map(({ what }) => what)).toContain("broken");
+});
+
+it("a candidate whose only instance fails its readiness check has 10 s to recover", async () => {
+  const site = await holdingSite();
+  site.requestsPerS = 0;
+  site.reportOf = ({ row }) => (row.workload === "worker" ? { health: "unhealthy" } : {});
+  await site.pass(5_000);
+  expect(statesOf(site)).toEqual(["holding", "holding"]);
+  await site.pass(10_000);
+  expect(site.deployment("worker.2").reason).toMatch(/^no instance is healthy/);
 });
