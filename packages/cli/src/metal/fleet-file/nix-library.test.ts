@@ -202,11 +202,11 @@ describe.skipIf(!hasNix)("the NixOS modules", { timeout: 60_000 }, () => {
   });
 
   it("link each program that the agent names by its path", () => {
-    const sources = globSync(join(root, "packages/node/src/agent/**/*.ts")).filter(
+    const sources = globSync("packages/node/src/agent/**/*.ts", { cwd: root }).filter(
       (file) => !/test|\/bundles\/|\/image\//.test(file),
     );
     const named = sources.flatMap(
-      (file) => readFileSync(file, "utf8").match(/(?<=["`' ])\/(?:usr\/)?s?bin\/[a-z][a-z0-9-]+(?:\.\w+)?/g) ?? [],
+      (file) => readFileSync(join(root, file), "utf8").match(/(?<=["`' ])\/(?:usr\/)?s?bin\/[a-z][a-z0-9-]+(?:\.\w+)?/g) ?? [],
     );
     const linked = modulesWith({}).agent.systemd.tmpfiles.rules.map((rule) => rule.split(" ")[1]);
     // NixOS has /bin/sh. The agent does without /bin/bash, and without the driver for NFS.
