@@ -1,4 +1,7 @@
-/** Decides what keeps a deployment in its hold, apart from time. Whatever keeps one there also keeps its siblings, so that they can follow it back. */
+/**
+ * Decides what keeps a deployment in its hold, apart from time. Whatever keeps one there also keeps its siblings, so that they can follow
+ * it back.
+ */
 import { isInDoubt, siblingsOf } from "../deployment/siblings.ts";
 import { phaseOf, type Deployment } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";

@@ -1,4 +1,7 @@
-/** What a client says in a restore's request about the plan that the person has agreed to. This file loads no schema, so the dashboard can import it. */
+/**
+ * What a client says in a restore's request about the plan that the person has agreed to. This file loads no schema, so the dashboard can
+ * import it.
+ */
 import type { AgreedVolume } from "../job/shapes.ts";
 import type { RestorePlan } from "./shapes.ts";
 

@@ -63,7 +63,8 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     summary: "Ask for a snapshot, backup, verification or restore",
     success: writtenWith({ job: Schema.String }),
     description:
-      "`answer.job` is the new job's id. A restore is refused if its plan had `staysOn`, `plannedVolumes` repeats that, and the volume is available again.",
+      "`answer.job` is the new job's id. A restore is refused if its plan had `staysOn`, `plannedVolumes` repeats that, " +
+      "and the volume is available again.",
     params,
     payload: Schema.Struct(requestFields),
     command: (_world, request) => RequestVolumeJob.unparsed(request.params.id, request.payload),
