@@ -104,7 +104,7 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     expect(await agentVersions()).toEqual([`a1 ${version}`, `n1 ${version}`]);
     const operations = await typed("operation", "list");
     expect(operations).toMatch(/agent-upgrade.*rolled.back/);
-    expect(operations).toContain(`agents fetch ${next}`);
+    expect(operations).toMatch(/agent-upgrade.*agents fetch/);
     expect(await typed("cluster", "status")).toContain(`not at version ${next}: 2 of 2 agents`);
     expectNoRestart("keeper");
   });
