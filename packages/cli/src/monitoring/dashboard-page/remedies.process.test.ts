@@ -118,6 +118,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
   });
 
   it("takes back the change that `why` names", async () => {
+    await tab.goTo("#/applications/notes");
     await aether("workload stop notes/web.0");
     await press("Why", "Start again");
     await tab.confirm("Start again");
