@@ -40,8 +40,7 @@ async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<vo
   await deployNotes(operator, "/opt/aether/bin/node", repository);
   expect(await curl("--request POST http://192.0.2.11/order")).toBe("rows: /order");
   expect((await operator.succeed("node", "known-hosts")).stdout).toContain("ssh-");
-  const copy = await backUpAll(operator);
-  operator.command = builtCommand;
+  const copy = await backUpAll(operator, builtCommand);
   expect((await operator.succeed("backup", "drill", "--from-backup", copy)).stdout).toMatch(/drill of commit \w+ ok/);
 
   const volumeBackups = await lab.on("alpha", `tar -cz -C ${repository} . | base64 -w0`);

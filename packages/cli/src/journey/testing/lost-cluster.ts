@@ -41,11 +41,12 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }, { name = "uploads", 
   await operator.succeed("deploy", blueprint, "--wait", "--timeout", "90s");
 }
 
-/** Backs up the volumes and the cluster. Returns the path of a copy of the cluster's backups. */
-export async function backUpAll(operator: Operator): Promise<string> {
+/** Backs up the volumes and the cluster. Returns the path of a copy of the cluster's backups. `laterCommand` takes over for the download. */
+export async function backUpAll(operator: Operator, laterCommand = operator.command): Promise<string> {
   const copy = join(operator.folder, "copy.git");
   await operator.succeed("app", "backup", "create", "notes", "--timeout", "90s");
   await operator.succeed("backup", "create");
+  operator.command = laterCommand;
   await operator.succeed("backup", "download", copy);
   return copy;
 }
