@@ -10,6 +10,7 @@ import { chooseForNewCluster } from "@aether/core/internal/cluster/backup-format
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { backupKeys } from "@aether/core/internal/sources/backup-key/state";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { lockPath } from "@aether/store/internal/log/folder";
@@ -251,7 +252,9 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
 
 /** Compares the backup's desired state with the one that the throw-away cluster has backed up again. Exported for its test. */
 export function compare(backedUp: ReadonlyMap<string, string>, again: ReadonlyMap<string, string>) {
-  const names = new Set([...backedUp.keys(), ...again.keys()]);
+  // The new cluster notes by itself which secrets open backups, and a backup from before 0.8.0 has no such notes.
+  const expected = [...again.keys()].filter((thing) => !thing.startsWith(`${backupKeys.name} `));
+  const names = new Set([...backedUp.keys(), ...expected]);
   const differing = [...names].filter((thing) => backedUp.get(thing) !== again.get(thing)).toSorted();
   const shown = differing.slice(0, namesShown).join(", ");
   const more = differing.length > namesShown ? `, … and ${differing.length - namesShown} more` : "";
