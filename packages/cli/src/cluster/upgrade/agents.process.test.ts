@@ -104,7 +104,8 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     expect(await agentVersions()).toEqual([`a1 ${version}`, `n1 ${version}`]);
     const operations = await typed("operation", "list");
     expect(operations).toMatch(/agent-upgrade.*rolled.back/);
-    expect(operations).toMatch(/agent-upgrade.*agents fetch/);
+    // The table cuts its last column.
+    expect(await typed("operation", "list", "-o", "json")).toContain(`agents fetch ${next}`);
     expect(await typed("cluster", "status")).toContain(`not at version ${next}: 2 of 2 agents`);
     expectNoRestart("keeper");
   });
