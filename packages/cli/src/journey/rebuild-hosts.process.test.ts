@@ -11,7 +11,15 @@ import { builtCommand } from "../testing/built-command.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
 import { installRelease } from "../testing/releases.ts";
-import { backUpAll, deployNotes, destroyAndKeepSecret, patiently, rebuild, restoreNotes } from "./testing/lost-cluster.ts";
+import {
+  createBackups,
+  deployNotes,
+  destroyAndKeepSecret,
+  downloadBackups,
+  patiently,
+  rebuild,
+  restoreNotes,
+} from "./testing/lost-cluster.ts";
 
 const repository = "/mnt/backups";
 
@@ -35,12 +43,15 @@ async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<vo
   operator.command = install(join(operator.folder, "previous"));
   await useHost("alpha");
   // The previous release installs no packages by itself.
-  await lab.on("alpha", "apt-get update; apt-get install --yes --no-install-recommends restic");
+  if (operator.command !== builtCommand)
+    await lab.on("alpha", "apt-get update; apt-get install --yes --no-install-recommends restic");
   await operator.succeed("cluster", "bootstrap", operator.file);
   await deployNotes(operator, "/opt/aether/bin/node", repository);
   expect(await curl("--request POST http://192.0.2.11/order")).toBe("rows: /order");
   expect((await operator.succeed("node", "known-hosts")).stdout).toContain("ssh-");
-  const copy = await backUpAll(operator, builtCommand);
+  await createBackups(operator);
+  operator.command = builtCommand;
+  const copy = await downloadBackups(operator);
   expect((await operator.succeed("backup", "drill", "--from-backup", copy)).stdout).toMatch(/drill of commit \w+ ok/);
 
   const volumeBackups = await lab.on("alpha", `tar -cz -C ${repository} . | base64 -w0`);

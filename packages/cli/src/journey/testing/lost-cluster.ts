@@ -41,12 +41,19 @@ volumes = [{ name = "data", path = "data", size = "8MiB" }, { name = "uploads", 
   await operator.succeed("deploy", blueprint, "--wait", "--timeout", "90s");
 }
 
-/** Backs up the volumes and the cluster. Returns the path of a copy of the cluster's backups. `laterCommand` takes over for the download. */
-export async function backUpAll(operator: Operator, laterCommand = operator.command): Promise<string> {
-  const copy = join(operator.folder, "copy.git");
+/** Backs up the volumes and the cluster. Returns the path of a copy of the cluster's backups. */
+export async function backUpAll(operator: Operator): Promise<string> {
+  await createBackups(operator);
+  return downloadBackups(operator);
+}
+
+export async function createBackups(operator: Operator): Promise<void> {
   await operator.succeed("app", "backup", "create", "notes", "--timeout", "90s");
   await operator.succeed("backup", "create");
-  operator.command = laterCommand;
+}
+
+export async function downloadBackups(operator: Operator): Promise<string> {
+  const copy = join(operator.folder, "copy.git");
   await operator.succeed("backup", "download", copy);
   return copy;
 }
