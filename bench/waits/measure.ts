@@ -67,8 +67,11 @@ export function measureHostWaits(stage: Stage): Promise<WaitsData> {
     const lab = await HostsLab.open(names.map((name) => ({ name, engine: "podman" })));
     const operator = operatorIn(lab, "bench", 3, entries);
     const stop = async (): Promise<void> => {
-      await operator.dispose();
-      await lab.close();
+      try {
+        await operator.dispose();
+      } finally {
+        await lab.close();
+      }
     };
     stage.watch({ stop });
     operator.command = commandOf(program);
