@@ -23,7 +23,8 @@ import { services } from "../application/state.ts";
 import type { Renamed } from "./commands.ts";
 import { renameFaults } from "./faults.ts";
 import { findRenamedAway, movedSecretRefusal } from "./former-names.ts";
-import { noRename, renameApplication, renamePart, type Application, type Rename } from "./plan.ts";
+import type { Application } from "../../workloads/names/application-names.ts";
+import { noRename, renameApplication, renamePart, type Rename } from "./plan.ts";
 import { renameLevelRefusal } from "./rules.ts";
 import { routeText } from "../routing/plan.ts";
 

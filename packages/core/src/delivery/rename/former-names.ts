@@ -8,7 +8,7 @@ import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { services, type Service } from "../application/state.ts";
-import type { Application } from "./plan.ts";
+import type { Application } from "../../workloads/names/application-names.ts";
 
 /** The services that were once part of an application of this name, and are now another's. */
 export const findRenamedAway = (world: World, { name, tenant }: Application): readonly Service[] =>

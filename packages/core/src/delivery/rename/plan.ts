@@ -8,8 +8,8 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeKeptFor, VolumeOwnerRenamed, VolumeRenamed } from "../../storage/volume/events.ts";
-import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { listVolumesIn } from "../../workloads/names/application-names.ts";
+import { writerOf, type Volume } from "../../storage/volume/state.ts";
+import { keptVolumes, listVolumesIn, type Application } from "../../workloads/names/application-names.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadRenamed } from "../../workloads/workload/events.ts";
@@ -20,12 +20,6 @@ import { ServiceName } from "../release/release.ts";
 import type { Renamed } from "./commands.ts";
 import { ServiceLifetimeSet } from "../copies/events.ts";
 import { moveGrant } from "../../workloads/host-grant/state.ts";
-
-/** Another tenant may have had the application's name before, and left jobs and volumes under it. */
-export interface Application {
-  readonly name: string;
-  readonly tenant: string | null;
-}
 
 export interface Rename {
   readonly events: readonly DomainEvent[];
@@ -139,9 +133,6 @@ function listNameRecords(world: World, application: Application): readonly NameR
 }
 
 const fieldsOf = (id: string, application: string, name: string) => ({ application, ...shortNameField(id, name) });
-
-const keptVolumes = (world: World, { name, tenant }: Application): readonly Volume[] =>
-  world.by(volumes, "keptFor", name).filter(({ row }) => row.tenant === tenant && row.wanted === "kept");
 
 /** The others are the application's own. They have names of their own, though their ids may begin with a service's. */
 const isOfService = ({ row }: Volume): boolean => row.shortName === undefined;

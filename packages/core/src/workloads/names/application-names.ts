@@ -5,6 +5,12 @@ import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { scopedNamesIn } from "./names.ts";
 
+/** Another tenant may have had the application's name before, and left jobs and volumes under it. */
+export interface Application {
+  readonly name: string;
+  readonly tenant: string | null;
+}
+
 /** Stands for the application of a workload that has none. */
 export const noApplication = "";
 
@@ -23,13 +29,15 @@ export function listDataOwnerNames(world: World, application: string, tenant: st
 }
 
 /** The volumes of the application's services and jobs, and those that are kept for it. */
-export function listVolumesIn(world: World, { name, tenant }: { name: string; tenant: string | null }): readonly Volume[] {
-  const inUse = scopedNamesIn(world, name)
+export function listVolumesIn(world: World, application: Application): readonly Volume[] {
+  const inUse = scopedNamesIn(world, application.name)
     .flatMap(({ id }) => world.by(volumes, "workload", id))
-    .filter(({ row }) => row.keptFor === undefined);
-  const kept = world.by(volumes, "keptFor", name).filter(({ row }) => row.wanted === "kept");
-  return [...inUse, ...kept].filter(({ row }) => row.tenant === tenant);
+    .filter(({ row }) => row.keptFor === undefined && row.tenant === application.tenant);
+  return [...inUse, ...keptVolumes(world, application)];
 }
+
+export const keptVolumes = (world: World, { name, tenant }: Application): readonly Volume[] =>
+  world.by(volumes, "keptFor", name).filter(({ row }) => row.tenant === tenant && row.wanted === "kept");
 
 /** `listApplicationNames` for a workload's application. Undefined for the release of a service that has been removed. */
 export function listOwnerNames(world: World, { service, application }: WorkloadSpec): readonly string[] | undefined {
