@@ -66,8 +66,6 @@ export interface ClusterBackup {
   /** Of the deployed applications, by owner. */
   readonly settings: Readonly<Record<string, Settings>>;
   readonly stopped: Readonly<Record<string, Application["stopped"]>>;
-  /** The applications whose volumes it records. A removed one is among them. */
-  readonly owners: readonly string[];
   /** Of the removed applications, by owner. */
   readonly keptNames: Readonly<Record<string, Pick<Settings, "name" | "databaseName">>>;
 }
@@ -179,8 +177,11 @@ export function purge(application: Application, model: Model): void {
   application.backups = application.backups.filter(({ period }) => period > application.renamedIn);
   if (application.renamedIn > 0) application.newestBackups = {};
   // A backup of the cluster has no data, so it would bring back records of volumes on which no instance starts.
-  model.clusterBackups = model.clusterBackups.filter(({ owners }) => !owners.includes(application.owner));
+  model.clusterBackups = model.clusterBackups.filter((backup) => !recordsVolumesOf(backup, application));
 }
+
+const recordsVolumesOf = ({ settings, keptNames }: ClusterBackup, { owner }: Application): boolean =>
+  owner in settings || owner in keptNames;
 
 export function backUp(application: Application, { period }: Model): void {
   const data = mapStores((store) => cutDuring(application.data[store], period));
@@ -234,10 +235,9 @@ export function rebuildCluster(model: Model): void {
 export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
   const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));
-  const owners = model.applications.filter(({ presence }) => presence !== "absent").map(({ owner }) => owner);
   const removed = model.applications.filter(({ presence }) => presence === "removed");
   const keptNames = Object.fromEntries(removed.map((application) => [application.owner, application.settings]));
-  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, owners, keptNames }];
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, keptNames }];
 }
 
 /** A restore stops what the backup has as stopped, and starts nothing. Null if that is worker and database, which the model cannot express. */
