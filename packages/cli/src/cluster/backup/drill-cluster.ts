@@ -253,8 +253,8 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
 /** Compares the backup's desired state with the one that the throw-away cluster has backed up again. Exported for its test. */
 export function compare(backedUp: ReadonlyMap<string, string>, again: ReadonlyMap<string, string>) {
   // The new cluster notes by itself which secrets open backups, and a backup from before 0.8.0 has no such notes.
-  const expected = [...again.keys()].filter((thing) => !thing.startsWith(`${backupKeys.name} `));
-  const names = new Set([...backedUp.keys(), ...expected]);
+  const restored = [...again.keys()].filter((thing) => !thing.startsWith(`${backupKeys.name} `));
+  const names = new Set([...backedUp.keys(), ...restored]);
   const differing = [...names].filter((thing) => backedUp.get(thing) !== again.get(thing)).toSorted();
   const shown = differing.slice(0, namesShown).join(", ");
   const more = differing.length > namesShown ? `, … and ${differing.length - namesShown} more` : "";

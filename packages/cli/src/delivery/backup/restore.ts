@@ -1,4 +1,4 @@
-import { consentToSet, repeatPlan, type LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet, repeatPlan, type LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";

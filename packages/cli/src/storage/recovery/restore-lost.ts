@@ -7,7 +7,7 @@
  * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment.
  * 4. Every other volume comes back from its own newest backup.
  */
-import { consentToSet } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";

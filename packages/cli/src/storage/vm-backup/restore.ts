@@ -1,5 +1,5 @@
 /** `aether workload restore NAME`: in place, or as a new workload. The latter also serves a cluster that does not have the machine. */
-import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToLoss } from "@aether/core/internal/storage/backup/restore-consent";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { withoutFirstImages } from "@aether/core/internal/storage/job/machine-files";
 import { keysNotCloned } from "@aether/core/internal/storage/vm-snapshot/clone-spec";

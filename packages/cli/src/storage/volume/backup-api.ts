@@ -1,6 +1,6 @@
 /** Requests jobs on volumes, follows them, and reads catalogs: the cluster's list of a volume's backups and snapshots. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LossConsent } from "@aether/core/internal/storage/backup/lost-volumes";
+import type { LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
 import type { CatalogShown, JobShown, Undo } from "@aether/core/internal/storage/backup/shapes";
 import { anyVolumeIdPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";

@@ -1,4 +1,4 @@
-import { consentToLoss } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToLoss } from "@aether/core/internal/storage/backup/restore-consent";
 import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { isPartial } from "@aether/core/internal/storage/job/state";

@@ -2,7 +2,7 @@
  * Carries out a plan of plan.ts, for the command and for the dashboard. A volume that fails holds up no other. Each step first reads what
  * an interrupted run has left, so a run needs no record.
  */
-import { consentToLoss, type LossConsent } from "../backup/lost-volumes.ts";
+import { consentToLoss, type LossConsent } from "../backup/restore-consent.ts";
 import type { CatalogShown } from "../backup/shapes.ts";
 import type { JobTask } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";

@@ -1,6 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { consentToSet } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
 import { formatSetRestorePlan, planUndo, whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";

@@ -1,5 +1,5 @@
 /** The plan in a restore's dialog follows the cluster. The request still says that the person has seen the volume's node as dead. */
-import type { LossConsent, PlannedVolume } from "@aether/core/internal/storage/backup/lost-volumes";
+import type { LossConsent, PlannedVolume } from "@aether/core/internal/storage/backup/restore-consent";
 import { useRef } from "preact/hooks";
 import type { Answers } from "../form.tsx";
 

@@ -1,6 +1,6 @@
 /** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { consentToSet, repeatPlan } from "@aether/core/internal/storage/backup/lost-volumes";
+import { consentToSet, repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
