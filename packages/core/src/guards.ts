@@ -3,6 +3,7 @@ import { ConfigureCluster } from "./cluster/cluster/commands.ts";
 import { SettleGeneration } from "./cluster/generation/commands.ts";
 import { ApplyRestore } from "./cluster/restoration/commands.ts";
 import { guardVisitorAddresses } from "./delivery/application/balancer-guard.ts";
+import { guardStages } from "./delivery/application/interruption-guard.ts";
 import { guardDefaultBackups } from "./storage/backup/default-policy-guard.ts";
 import { OpenEntrance } from "./delivery/ingress/commands.ts";
 import { SetRouting } from "./delivery/routing/commands.ts";
@@ -10,6 +11,7 @@ import { guardAdminActs } from "./identity/admin/guard.ts";
 import type { CommandType } from "./kernel/command.ts";
 import type { Guard } from "./kernel/guard.ts";
 import { AdvanceRollout } from "./maintenance/rollout/commands.ts";
+import { ReportVolumeMigration, ReviewVolumeMigration } from "./migration/volume/commands.ts";
 import { guardEntranceReach, guardNetworkSettings, guardRoutedPorts } from "./network/mode/guard.ts";
 import { explainObservedNode, guardObservedNodes } from "./sites/observer/guard.ts";
 import { guardSiteProfile } from "./sites/profile/gates.ts";
@@ -28,6 +30,7 @@ import { guardJobProposals } from "./sources/proposal/guard.ts";
 import { RemoveTrustRule, SetTrustRule } from "./identity/pipeline/commands.ts";
 import { RevokeOperator } from "./identity/operator/commands.ts";
 import { AdvanceRotation } from "./identity/rotation/commands.ts";
+import { ReconcileWorkload } from "./workloads/workload/commands.ts";
 
 export const guards: readonly Guard[] = [
   // Is it within the caller's applications? This is first, because the later refusals may name what lies outside them.
@@ -55,6 +58,9 @@ export const guards: readonly Guard[] = [
   // Does somebody's access end with it? These refuse nothing, and only add events.
   { check: guardHandovers, covers: only(DeployApplication, ApplyRestore) },
   { check: guardJobProposals, covers: only(SetTrustRule, RemoveTrustRule, RevokeOperator, AdvanceRotation) },
+
+  // Would a deployment blame its release for it? This too only adds events.
+  { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration) },
 
   // Is data lost? This is last, so that it sees all events, and a person consents only to a command that nothing else refuses.
   { check: guardData, covers: () => true, skipsPlanSteps: true },

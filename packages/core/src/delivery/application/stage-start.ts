@@ -8,7 +8,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { DeploymentStageInterrupted } from "../deployment/events.ts";
 import { isInDoubt } from "../deployment/siblings.ts";
-import { isWithheld, phaseOf, type Deployment } from "../deployment/state.ts";
+import { isWithheld, phaseOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
@@ -23,7 +23,9 @@ export function awaitsInstances(world: World, { id, row }: Deployment): boolean 
   const service = world.get(services, serviceOf(id));
   const candidate = service && computeSides(world, service).candidate;
   if (service === undefined || candidate === undefined) return false;
-  if (row.release.routes.length === 0) return candidate.ready.length === 0;
+  // The stored routing may still list an instance that has just been ordered down.
+  if (candidate.ready.length === 0) return true;
+  if (row.release.routes.length === 0) return false;
   // An entrance turns visitors away until it has learnt of the started instances. A late entrance must not delay the verdicts of a shift.
   const isEntranceBehind = phaseOf(row) === "holding" && !isConfirmed(world, service.id);
   return isEntranceBehind || !hasAllTraffic(world, service, candidate);
@@ -36,13 +38,18 @@ export function interruptStage(
   { id, row }: Deployment,
   candidate: Side,
 ): readonly DomainEvent[] | undefined {
-  if (row.stage === null || row.stage.interruptedAt !== undefined || row.split !== whole) return undefined;
-  // A stopped service has not been measured yet, and its start has a deadline of its own.
-  if (service.row.isStopped === true) return undefined;
-  // An order must not clear a candidate that the next verdict may roll back.
-  if (isInDoubt(row) || isWithheld(row)) return undefined;
+  if (row.stage?.interruptedAt !== undefined || !mayBeInterrupted(world, service, row)) return undefined;
   const isDownByOrder = candidate.ready.length === 0 && (candidate.size === 0 || candidate.placements.some(obeysOrder));
-  return isDownByOrder && supports(world, "interruptedStages") ? [DeploymentStageInterrupted.of(id, {})] : undefined;
+  return isDownByOrder ? [DeploymentStageInterrupted.of(id, {})] : undefined;
+}
+
+export function mayBeInterrupted(world: World, service: Service, row: DeploymentRow): boolean {
+  if (row.stage === null || row.split !== whole) return false;
+  // A stopped service has not been measured yet, and its start has a deadline of its own.
+  if (service.row.isStopped === true) return false;
+  // An order must not clear a candidate that the next verdict may roll back.
+  if (isInDoubt(row) || isWithheld(row)) return false;
+  return supports(world, "interruptedStages");
 }
 
 /** Whether it stops for a move, or has a restart before it. */
