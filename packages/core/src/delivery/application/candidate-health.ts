@@ -72,11 +72,12 @@ export function outageDeadline({ ready, size, placements }: Side, row: Deploymen
 /**
  * The deadline of a first release that holds without a ready instance, such as after a preemption. No other release could take its traffic,
  * so it gets the whole progress deadline. Without one its hold would never end, and the service would refuse further deployments.
+ * The time at 0 instances does not count, so the deadline begins no earlier than `scaledAt`.
  */
-export function firstHoldDeadline(world: World, side: Side, row: DeploymentRow, now: number): Deadline | undefined {
+export function firstHoldDeadline(world: World, side: Side, row: DeploymentRow, now: number, scaledAt = 0): Deadline | undefined {
   if (row.state !== "holding" || side.ready.length > 0 || side.size === 0) return undefined;
   const { deadlineMs } = row.rollout;
-  const at = Math.max(row.since, ...side.placements.map((each) => each.at)) + deadlineMs;
+  const at = Math.max(row.since, scaledAt, ...side.placements.map((each) => each.at)) + deadlineMs;
   return { at, reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}` };
 }
 

@@ -83,7 +83,7 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
   if (siblingReason !== undefined) return callOff(siblingReason);
   const outage =
     sides.stable === undefined
-      ? firstHoldDeadline(world, candidate, row, now)
+      ? firstHoldDeadline(world, candidate, row, now, service.row.scaled?.at)
       : (outageDeadline(candidate, row, service.row.scaled?.at) ?? unreadyDeadline(candidate, row));
   const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
   // A service that is started while it waits for its siblings has no ready instance yet. The start has a deadline of its own.

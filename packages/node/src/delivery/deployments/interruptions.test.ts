@@ -2,7 +2,9 @@
 import { expect, it } from "vitest";
 import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const volume = 'volumes = [{ name = "data", path = "data", size = "1GiB" }]';
@@ -24,6 +26,14 @@ const restart = (site: Site) => {
   site.apply([WorkloadRestarted.of("worker", {})]);
   return site.pass();
 };
+
+/** The scheduler and the agent act before the controller of services does, as they may after a change of leader. */
+function restartUnseen(site: Site): Promise<void> {
+  site.apply([WorkloadRestarted.of("worker", {})]);
+  site.must("ReconcileWorkload", "worker", {}, memberOf("n1"));
+  site.report("worker", { run: site.world.get(workloads, "worker")?.row.run, phase: "starting" });
+  return site.pass();
+}
 
 /** As the migration of its volume does. */
 async function stopForMove(site: Site): Promise<void> {
@@ -53,6 +63,7 @@ async function interruptWorker(interrupt: (site: Site) => Promise<void>): Promis
 
 it.each([
   ["a restart", restart],
+  ["a restart that the agent reports at once", restartUnseen],
   ["a move", stopForMove],
   ["scaling to 0", scaleToZeroAndBack],
 ])("%s is no failure of the release", async (_, interrupt) => {
@@ -84,4 +95,22 @@ it("a candidate whose only instance fails its readiness check has 10 s to recove
   expect(statesOf(site)).toEqual(["holding", "holding"]);
   await site.pass(10_000);
   expect(site.deployment("worker.2").reason).toMatch(/^no instance is healthy/);
+});
+
+it.each([
+  ["becomes ready", "running", "holding"],
+  ["never becomes ready", "starting", "rolled-back"],
+] as const)("a first release that was long at 0 instances gets its whole deadline, and %s", async (_, phase, state) => {
+  const web = (release: number) => serviceText(release, 'deployment = { hold = "1h" }');
+  const site = await servingSite(web(1));
+  await site.deploy(web(2) + serviceText(1, "", "0", "api"));
+  await site.order("ScaleService", "api", { total: 0, floor: 0, cause: "a test" });
+  await site.pass(11 * 60_000);
+  site.reportOf = ({ row }) => (row.workload === "api-r1" ? { phase: "starting" } : {});
+  await site.order("ScaleService", "api", { total: 1, floor: 1, cause: "a test" });
+  await site.pass(9 * 60_000);
+  expect(site.deployment("api.1").state).toBe("holding");
+  site.reportOf = ({ row }) => (row.workload === "api-r1" ? { phase } : {});
+  await site.pass(2 * 60_000);
+  expect(site.deployment("api.1").state).toBe(state);
 });
