@@ -1,5 +1,9 @@
 /** A candidate that has all traffic, and loses its instances while it holds for a sibling. */
 import { expect, it } from "vitest";
+import { guards } from "@aether/core/internal/guards";
+import { guardRule } from "@aether/core/internal/kernel/guard";
+import { ReviewVolumeMigration } from "@aether/core/internal/migration/volume/commands";
+import { registry } from "@aether/core/internal/registry";
 import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
@@ -71,6 +75,21 @@ it.each([
   site.reportOf = () => ({});
   await site.pass(15 * 60_000);
   expect(statesOf(site)).toEqual(["completed", "completed"]);
+});
+
+it.each([
+  ["the only instance", "worker", ["worker.2"]],
+  ["one of four instances", "web-r2", []],
+])("a migration that stops %s of %s interrupts the stages of %j in the same entry", async (_, workload, interrupted) => {
+  const site = await holdingSite();
+  const active = site.world.by(placements, "workload", workload).filter(({ row }) => isActive(row));
+  const stops = active.slice(0, 1).map(({ id }) => PlacementStopOrdered.of(id, { reason: "moved" }));
+  const rule = ReviewVolumeMigration.decidedBy(() => ({ events: stops }));
+  const decide = guardRule(guards, () => registry, rule);
+  const decision = decide(site.world, { type: rule.type, id: "move" }, { actor: memberOf("n1"), at: site.clock.now(), bits: "" });
+  expect(decision).toMatchObject({
+    events: [...stops, ...interrupted.map((id) => ({ type: "DeploymentStageInterrupted", id }))],
+  });
 });
 
 it("a candidate that does not come back from a restart is rolled back", async () => {
