@@ -75,6 +75,7 @@ export const abandonedByRecovery = "let go: the cluster was recovered";
 /** The `why` of a machine that has served, and so is no failed attempt. */
 export const removedForHealing = "its node was lost and is fenced";
 
+/** The `why` of a machine whose node is released once the machine is gone. It is stored from level 8 on. */
 export const removedForReplacement = "an operator replaces it";
 
 /** The `why` of a machine whose deletion the vendor has confirmed to the leader. It is stored in logs. */
