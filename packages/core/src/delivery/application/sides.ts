@@ -1,6 +1,7 @@
 /** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
 import { supports } from "../../cluster/cluster/state.ts";
 import { activeOf, isWithheld, phaseOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
+import { addresses } from "../discovery/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -69,7 +70,9 @@ export function computeSides(world: World, service: Service): Sides {
     if (isWithheld(row)) return { ...only(stable), ...withhold(world, service, row, stable, candidate) };
     return { ...only(stable), running: [stable, candidate], split: effectiveSplit(split, stable, candidate) };
   }
-  if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
+  // A candidate that serves unproven has the traffic before its row has a split.
+  const hasTraffic = (row.split ?? 0) > 0 || hasAllTraffic(world, service, candidate);
+  if (isShared || stable === undefined || candidate.ready.length === 0 || !hasTraffic) return only(stable);
   // Traffic stays where healthy instances are.
   if (stable.ready.length === 0 && stable.size > 0) return { ...only(stable), running: [stable, candidate], split: whole };
   if (!row.rollout.shrinks || stable.ready.length >= stable.size) return only(stable);
@@ -103,9 +106,14 @@ function servesUnproven(world: World, service: Service, row: DeploymentRow, stab
   return ready.length >= size && !wasPausedFirst;
 }
 
-/** By the stored routing, which the entrances may not have confirmed yet. */
+/** By the stored routing, which the entrances may not have confirmed yet. A service without routes has only its lasting address. */
 export function hasAllTraffic(world: World, service: Service, { workload }: Side): boolean {
-  const routed = world.get(routings, service.id)?.row.routing.sides.find(({ name }) => name === workload);
+  const routing = world.get(routings, service.id)?.row.routing;
+  if (routing === undefined) {
+    const called = world.get(addresses, service.id)?.row.sides.find((side) => side.workload === workload);
+    return called?.weight === whole;
+  }
+  const routed = routing.sides.find(({ name }) => name === workload);
   return routed?.weight === whole && routed.instances.length > 0;
 }
 
