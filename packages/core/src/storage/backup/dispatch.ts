@@ -53,7 +53,7 @@ import {
 } from "./target.ts";
 import { findOldAgentFault } from "./vm-backups.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
-import { openMoveOf, volumeMigrations } from "../../migration/volume/state.ts";
+import { openMoveOf } from "../../migration/volume/state.ts";
 import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
@@ -114,8 +114,8 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   if (protection !== null) return { waits: protection };
   if (task.kind === "reclaim") {
     // A migration may have left its copy there since the request.
-    const keptCopy = keptCopyRefusal(world, volume, task.node);
-    if (keptCopy !== null) return { waits: `${keptCopy.message}; ${keptCopy.hint}` };
+    const keptCopy = explainKeptCopy(world, [volume], task.node);
+    if (keptCopy !== null) return { waits: keptCopy };
     return isResponding(world, task.node) ? { node: task.node } : { waits: `${task.node} does not answer` };
   }
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
@@ -129,6 +129,12 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   if (isTooOld(world, home)) return { waits: `the agent of ${home} is older than 0.4.0; upgrade it` };
   const other = task.kind === "backup" ? findInitialisingJob(world, volume) : undefined;
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
+}
+
+/** Why no data of these volumes may be put on the node, or null. */
+function explainKeptCopy(world: World, arriving: readonly string[], node: string): string | null {
+  const [refusal] = arriving.flatMap((volume) => keptCopyRefusal(world, volume, node) ?? []);
+  return refusal === undefined ? null : `${refusal.message}; ${refusal.hint}`;
 }
 
 /** An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. Drills come last. */
@@ -322,10 +328,8 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   // The siblings must follow to this node. One that was made after a migration has no kept copy, while the others have.
   const following = listSiblings(world, job.row.volume).flatMap(({ id, row }) => (row.node === node ? [] : id));
   const arriving = [...(job.row.vm?.disks ?? [job.row.volume]), ...following];
-  const moves = arriving.flatMap((id) => world.by(volumeMigrations, "volume", id));
-  const kept = moves.find(({ row }) => row.source.node === node);
-  if (kept !== undefined && job.row.task.kind === "restore")
-    return `it keeps its copy from migration ${kept.id}; delete that first`;
+  const keptCopy = job.row.task.kind === "restore" ? explainKeptCopy(world, arriving, node) : null;
+  if (keptCopy !== null) return keptCopy;
   const [lack] = Object.values(bid.lacks);
   if (lack !== undefined) return lack;
   const supply = { offer: bid.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };

@@ -7,24 +7,30 @@ import { findCandidate } from "@aether/core/internal/workloads/placement/eligibi
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import type { Site } from "../../delivery/deployments/testing/site.ts";
-import { ask, id, refusal, report, shown } from "./testing/job-market.ts";
+import { ask, id, made, refusal, report, shown } from "./testing/job-market.ts";
 import { Shop } from "./testing/shop.ts";
 import { backedUpBlog } from "./testing/sites.ts";
 
-/** Records that the volume has come from `source` to its present node. */
-function keepCopy(site: Site, volume: string, source: string): void {
+function beginMigration(site: Site, volume: string, source: string, target: string): void {
   const party = (node: string) => ({ node, incarnation: findCandidate(site.world, node)!.incarnation, key: "" });
   const folder = { driver: "folder" } as const;
   site.apply([
     events.VolumeMigrationBegun.of("move", {
       source: party(source),
-      target: party(site.world.get(volumes, volume)!.row.node),
+      target: party(target),
       mode: "cold",
       volumes: [{ id: volume, from: folder, to: folder, sizeBytes: GiB, tenant: null, isMachine: false }],
       instance: { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 },
       bytesPerSecond: null,
       keepMs: 86_400_000,
     }),
+  ]);
+}
+
+/** Records that the volume has come from `source` to its present node. */
+function keepCopy(site: Site, volume: string, source: string): void {
+  beginMigration(site, volume, source, site.world.get(volumes, volume)!.row.node);
+  site.apply([
     events.VolumeMigrationCommitted.of("move", { digest: "0".repeat(64), generation: 1 }),
     events.VolumeMigrationVerified.of("move", {}),
   ]);
@@ -57,6 +63,21 @@ volumes = [{ name = "uploads", path = "uploads" }, { name = "reports", path = "r
   await site.order("RestoreApplication", "shop", { backup });
   await site.pass(20_000);
   expect(site.open("restore").map(({ row }) => row.node ?? row.delay)).toEqual(["a3", "a3"]);
+});
+
+it.for(["has ended", "was aborted"])("a restore waits while its node has the copy of a migration that %s", async (end) => {
+  const site = await backedUpBlog();
+  if (end === "has ended") keepCopy(site, id, "a2");
+  else {
+    beginMigration(site, id, "a1", "a2");
+    site.apply([events.VolumeMigrationAborted.of("move", { why: "it was cancelled" })]);
+  }
+  const job = await ask(site, { kind: "restore", from: id, backup: made.backup.id, node: "a2" });
+  await site.pass(5_000);
+  expect(shown(site, job)).toMatchObject({
+    state: "queued",
+    waiting: expect.stringContaining("a2 keeps a copy of db.0.data from a migration; to give that copy up"),
+  });
 });
 
 describe("data that is set aside beside a kept copy", () => {
