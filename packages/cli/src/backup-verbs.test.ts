@@ -28,6 +28,7 @@ class Member {
   printed = "";
   state = "running";
   unfilled: readonly string[] = [];
+  sets: readonly object[] = [set];
   keptOfWal = kept;
   deadNode: string | undefined;
   checksPlan: true | undefined;
@@ -68,7 +69,7 @@ class Member {
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
-      return { volumes, unfilled: this.unfilled, leftOut: [], backups: [set], obstacle: null, checksPlan: this.checksPlan };
+      return { volumes, unfilled: this.unfilled, leftOut: [], backups: this.sets, obstacle: null, checksPlan: this.checksPlan };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
     const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
@@ -179,5 +180,19 @@ describe("a volume", () => {
     const check = (verb: string) => refuseVerbAsVolume(new Member().open(`volume snapshot ${verb}`), verb);
     await expect(check("list")).rejects.toThrow("aether volume snapshot list needs VOLUME");
     await expect(check("create")).resolves.toBeUndefined();
+  });
+});
+
+it.for([
+  [[], "deploy under the names of that time, restore, and rename again"],
+  [
+    [{ ...set, madeFor: "store" }],
+    `is of the application store; if that is a former name: aether app restore shop --backup ${set.id}`,
+  ],
+] as const)("a restore that finds no backup says how to get one from before a rename: %j", async ([sets, way]) => {
+  const member = new Member();
+  member.sets = sets;
+  await expect(restoreApplication(member.open("app restore shop --yes"))).rejects.toMatchObject({
+    hint: expect.stringContaining(way),
   });
 });

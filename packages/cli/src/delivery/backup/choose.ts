@@ -1,4 +1,5 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
+import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
@@ -24,7 +25,8 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
       named === undefined
         ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
         : `backup ${printable(named.slice(0, 70))} of ${name}`;
-    throw new Failure(exit.notFound, `the repository has no ${which}`, `see: aether app backup list ${name}`);
+    const hint = `see: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
+    throw new Failure(exit.notFound, `the repository has no ${which}`, hint);
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;

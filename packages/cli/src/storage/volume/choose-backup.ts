@@ -1,4 +1,5 @@
 /** The backup that `--backup`, `--at` and `--from-volume` mean. Without them it is the newest. */
+import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
@@ -52,6 +53,6 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
   throw new Failure(
     exit.notFound,
     `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`,
-    foreignText(foreign) ?? hint,
+    foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`,
   );
 }

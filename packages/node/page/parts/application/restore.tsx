@@ -1,7 +1,12 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
-import { formatSetRestorePlan, planUndo, whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
+import {
+  formatSetRestorePlan,
+  hintAtFormerName,
+  planUndo,
+  whyLeftOut,
+} from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";
 import { aether } from "../../text/command.ts";
@@ -59,7 +64,8 @@ async function readPlan({ name, backup, undo }: Props) {
   const found = sets.backups.findLast(
     ({ id, madeFor, missing }) => missing.length === 0 && (backup === undefined ? madeFor === undefined : id === backup),
   );
-  if (found === undefined) throw failure(`no backup of ${name} is known`, hint);
+  if (found === undefined)
+    throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${hint}`);
   if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
   const restored = found.volumes.map(({ volume }) => volume);
   const plan = formatSetRestorePlan(sets.volumes, restored);

@@ -19,6 +19,18 @@ export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: re
   return `${plan}warning: the restore has no data for ${unchanged.join(", ")}, and changes nothing there\n`;
 }
 
+/** A new cluster knows of no earlier rename, and neither does one that has deleted the application's volumes. */
+export const beforeRenameHint =
+  "for a backup from before a rename, deploy under the names of that time, restore, and rename again";
+
+/** For a restore that finds no backup of `name` up to the time `until`. */
+export function hintAtFormerName(name: string, { backups }: SetsShown, until = Infinity): string {
+  const other = backups.findLast(({ at, madeFor, missing }) => at <= until && madeFor !== undefined && missing.length === 0);
+  if (other === undefined) return beforeRenameHint;
+  const restore = `aether app restore ${name} --backup ${other.id}`;
+  return `backup ${other.id} is of the application ${other.madeFor}; if that is a former name: ${restore}`;
+}
+
 /** Follows the names of the volumes that are left out. */
 export const whyLeftOut = "which no [backup] covers, or which are of per_node on absent or too many nodes";
 
