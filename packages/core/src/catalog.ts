@@ -268,6 +268,7 @@ const entries = [
   ["VolumeBackupsForgotten", { noun: "volume-backup", times: [] }],
   ["VolumeRepositoryOpened", { noun: "volume-backup", times: [] }],
   ["VolumeBackupsKeptFor", { noun: "volume-backup", times: [] }],
+  ["VolumeSetsMissed", { noun: "volume-backup", times: [] }],
   ["PlacementMade", { noun: "placement", times: [] }],
   ["PlacementReported", { noun: "placement", times: [] }],
   ["PlacementStopOrdered", { noun: "placement", times: [] }],

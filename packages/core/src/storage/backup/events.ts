@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
-import { Backup, Snapshot } from "../job/shapes.ts";
+import { Backup, SetId, Snapshot } from "../job/shapes.ts";
 import { Location, Schedule } from "../../workloads/spec/backup.ts";
 import { levelFor } from "../../kernel/features.ts";
 
@@ -50,6 +50,13 @@ export const VolumeBackupsKeptFor = defineEvent({
   level: levelFor("dataOwners"),
   fields: { application: Schema.NullOr(text(64)) },
 });
+/** These sets had a job for this volume of `per_node`, and have no part of it. */
+export const VolumeSetsMissed = defineEvent({
+  type: "VolumeSetsMissed",
+  v: 1,
+  level: levelFor("dataOwners"),
+  fields: { sets: listOf(SetId, backupsListedMax) },
+});
 /** Its workload is purged, or its id has another owner. The repository stays as it is. */
 export const VolumeBackupsForgotten = defineEvent({ ...first, type: "VolumeBackupsForgotten", fields: {} });
 
@@ -62,5 +69,6 @@ export const volumeBackupEvents = [
   VolumeBackupsForgotten,
   VolumeRepositoryOpened,
   VolumeBackupsKeptFor,
+  VolumeSetsMissed,
 ];
 export type VolumeBackupEvent = EventOf<(typeof volumeBackupEvents)[number]>;

@@ -26,6 +26,7 @@ import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./ev
 import { restoreSecrets } from "./generated-secrets.ts";
 import { listKeptData } from "./replaced-data.ts";
 import { endJob, jobId, jobsOf, request } from "./review.ts";
+import { recordMissedSets } from "./sets/missed.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
 import { recordVmBackups } from "./vm-backups.ts";
@@ -113,7 +114,7 @@ function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Eve
 /** Records what the job has found or made in the repository. */
 function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: string): Events {
   const { volume, task } = job;
-  const { backup, backups, foreign, verifiedPercent } = outcome;
+  const { backup, backups, foreign, missedSets = [], verifiedPercent } = outcome;
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
 
@@ -121,6 +122,7 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
   const listsOtherVolume = task.kind === "list" && task.from !== volume;
   if (backups !== undefined && !listsOtherVolume)
     events.push(VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }) }));
+  if (!listsOtherVolume) events.push(...recordMissedSets(world, volume, missedSets));
   if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
   if (backup === undefined) return events;
 

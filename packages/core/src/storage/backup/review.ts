@@ -53,6 +53,7 @@ import { isDrillVolume, planScheduledDrill } from "./drills.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
+import { recordFailedParts } from "./sets/missed.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
@@ -315,7 +316,8 @@ function forgetOldJobs({ world, volume, jobs }: Review): Events {
     ...endedJobs.filter(({ row }) => isHolding(row) || row.isTorn === true),
   ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
-  return endedJobs.filter((job) => !keptJobs.includes(job)).map(({ id }) => VolumeJobForgotten.of(id, {}));
+  const oldJobs = endedJobs.filter((job) => !keptJobs.includes(job));
+  return [...recordFailedParts(world, volume, oldJobs), ...oldJobs.map(({ id }) => VolumeJobForgotten.of(id, {}))];
 }
 
 function pruneCatalog({ world, volume }: Review): Events {

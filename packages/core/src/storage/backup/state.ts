@@ -25,6 +25,8 @@ export interface CatalogRow {
   readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
   /** The backups of other applications under this id, as a node last listed them. Level 8. */
   readonly foreign?: readonly Backup[];
+  /** Of a volume of `per_node`: the newest sets that had a job for it, and have no part of it. Level 8. */
+  readonly missedSets?: readonly string[];
   /** While the volume is deleted: its application, and the index of the entry that says so. Level 8. */
   readonly keptFor?: { readonly application: string; readonly index: number };
 }
@@ -117,6 +119,8 @@ export function evolveCatalog(
       const { keptFor: _keptFor, ...inUse } = row;
       return event.application === null ? inUse : { ...row, keptFor: { application: event.application, index } };
     }
+    case "VolumeSetsMissed":
+      return { ...row, missedSets: [...new Set([...(row.missedSets ?? []), ...event.sets])].slice(-backupsListedMax) };
     case "VolumeBackupsVerified":
       return { ...row, verified: { at, percent: event.percent } };
     case "VolumeSnapshotsListed":

@@ -234,6 +234,8 @@ export const Outcome = Schema.Struct({
   backups: optional(listOf(Backup, backupsListedMax)),
   /** Of a list: those of other applications under the same id. Feature level 8. */
   foreign: optional(listOf(Backup, backupsListedMax)),
+  /** Of a list: the newest sets whose labels name the volume, and that have no part of it. Feature level 8. */
+  missedSets: optional(listOf(SetId, backupsListedMax)),
   /** Of a list: there is no repository at the location. Feature level 8. */
   isRepositoryMissing: optional(Schema.Literal(true)),
   /** Other volumes of its tenant that the repository has backups of. */

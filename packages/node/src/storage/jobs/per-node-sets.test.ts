@@ -5,11 +5,11 @@ import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/ba
 import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
-import type { VolumeJob } from "@aether/core/internal/storage/job/state";
+import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { describe, expect, it } from "vitest";
 import { blueprint, Shop } from "./testing/shop.ts";
 import { listKeptSets } from "@aether/core/internal/storage/backup/sets/retention";
-import { refusal, report } from "./testing/job-market.ts";
+import { ask, refusal, report } from "./testing/job-market.ts";
 
 const logs = `[[services]]\nname = "logs"\ncommand = ["run"]\ncpu = 0.1\nper_node = true
 constraints.nodes = ["a1", "a3"]\nvolumes = [{ name = "spool", path = "spool", size = "1GiB" }]\n`;
@@ -132,6 +132,15 @@ async function withFailedUpload() {
   return { site, backup: site.sets().backups.at(-1)!.id };
 }
 
+it("a set is incomplete if a node finds in the repository that its volume's part is missing", async () => {
+  const site = await deployed();
+  const backup = await site.backUp();
+  await addNode(site);
+  const volume = "logs.a3.spool";
+  await report(site, await ask(site, { kind: "list", from: volume }, volume), { outcome: { backups: [], missedSets: [backup] } });
+  expect(site.sets().backups).toMatchObject([{ missing: [volume] }]);
+});
+
 describe("a backup whose upload from one node has failed", () => {
   function expectIncomplete(site: Shop, backup: string): void {
     expect(site.sets().backups.map(({ missing }) => missing)).toEqual([[], ["logs.a1.spool"]]);
@@ -199,6 +208,18 @@ describe("a backup of many nodes", () => {
     const site = await withFailedUploads((volume) => volume === failed);
     for (const service of [undefined, "logs"])
       expect(site.sets(service).backups).toMatchObject([{ missing: [] }, { missing: [failed] }]);
+  });
+
+  it("stays incomplete when all nodes whose parts name the failed one have gone, and its job is forgotten", async () => {
+    const failed = "logs.n20.spool";
+    const site = await withFailedUploads((volume) => volume === failed);
+    const backup = site.sets().backups[1]!.id;
+    for (const node of nodes.filter((each) => each !== "n20")) await site.order("RevokeAgent", node);
+    expect(site.sets().backups[1]?.missing).toEqual([failed]);
+    for (let count = 0; site.world.get(volumeJobs, `${failed}.${backup}`) !== undefined && count < 20; count++)
+      await site.backUp();
+    expect(site.world.get(volumeJobs, `${failed}.${backup}`)).toBeUndefined();
+    expect(site.sets().backups[1]?.missing).toEqual([failed]);
   });
 
   it("is incomplete if the uploads of all nodes have failed", async () => {

@@ -2,7 +2,6 @@
  * The volumes that a set of an application, or of one of its services, consists of, and the sets that their catalogs know
  * (docs/internals/storage/volume-backups.md#sets). A set is no row: it is the backups that carry its id.
  */
-import { hash } from "node:crypto";
 import { agentLifecycle, agents } from "../../../cluster/agent/state.ts";
 import { services, type Service } from "../../../delivery/application/state.ts";
 import type { World } from "../../../kernel/world.ts";
@@ -13,10 +12,12 @@ import { workloads } from "../../../workloads/workload/state.ts";
 import { isRemoved } from "../../../workloads/workload/transitions.ts";
 import { labelVolumesMax, setVolumesMax } from "../../job/limits.ts";
 import type { Backup, SetLabel } from "../../job/shapes.ts";
+import { digestOfVolume } from "../../job/volume-digest.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf, resolveBackupPolicy } from "../target.ts";
+import { remembersJobOfSet } from "./missed.ts";
 import { mayKeepWork } from "../../../workloads/placement/eligibility.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
 
@@ -150,28 +151,28 @@ export function nodeVolumesField(members: readonly Member[], part: Member): Pick
   return nodeVolumes.length === 0 ? {} : { nodeVolumes };
 }
 
-const digestOfVolume = (volume: string): string => hash("sha256", volume).slice(0, 8);
-
 /** Oldest first. A set is whole also without the `unfilled` volumes. */
 export function listKnownSets(world: World, membership: Membership): readonly KnownSet[] {
   const isRead = (volume: string): boolean =>
     catalogOf(world, volume).location === resolveBackupPolicy(world, volume).repository?.location;
   // A new cluster cannot read the backups of a node that is away. That must not make all sets look incomplete.
   const absent = membership.absent.filter(({ volume }) => isRead(volume));
-  return assembleSets({ ...membership, absent }, (volume) => {
+  const listBackups = (volume: string): readonly Backup[] => {
     const { backups, foreign = [] } = catalogOf(world, volume);
     return isRead(volume) ? [...foreign, ...backups] : [];
-  });
+  };
+  return assembleSets({ ...membership, absent }, listBackups, (volume, set) => remembersJobOfSet(world, volume, set));
 }
 
 /** The members whose data the restore of this set replaces. An unknown set is refused later, by its name. */
 export const listReplacedBy = (known: KnownSet<unknown> | undefined, members: readonly Member[]): readonly Member[] =>
   members.filter(({ volume, isOfNode }) => isOfNode !== true || known === undefined || known.backups.has(volume));
 
-/** `listParts` gives a volume's backups, or its snapshots. */
+/** `listParts` gives a volume's backups, or its snapshots. `hadJob` knows of jobs for a node's volume that no label names. */
 export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
   { members, unfilled, absent }: Membership,
   listParts: (volume: string) => readonly Part[],
+  hadJob: (volume: string, set: string) => boolean = () => false,
 ): readonly KnownSet<Part>[] {
   const labelled = [...members, ...unfilled].flatMap((member) =>
     listParts(member.volume).flatMap((backup) => (backup.set === undefined ? [] : { member, backup, ...backup.set })),
@@ -193,7 +194,8 @@ export function assembleSets<Part extends Pick<Backup, "at" | "set">>(
         Number(slotOf(volume)) >= (resized.get(owner?.service ?? "") ?? Infinity);
       const absentParts = absentPartsBySet.get(id) ?? [];
       const asked = new Set([...parts, ...absentParts].flatMap(({ nodeVolumes = [] }) => nodeVolumes));
-      const wasAsked = ({ volume, isOfNode }: Member): boolean => isOfNode !== true || asked.has(digestOfVolume(volume));
+      const wasAsked = ({ volume, isOfNode }: Member): boolean =>
+        isOfNode !== true || asked.has(digestOfVolume(volume)) || hadJob(volume, id);
       const hasPart = ({ volume }: Member): boolean => backups.has(volume) || absentParts.some((part) => part.volume === volume);
       const missing = [...members, ...absent]
         .filter((member) => !hasPart(member) && wasAsked(member) && !isAddedSince(member))

@@ -14,4 +14,5 @@ export const samples = [
   events.VolumeBackupsForgotten.of(id, {}),
   events.VolumeRepositoryOpened.of(id, { location, secret: "backup/password" }),
   events.VolumeBackupsKeptFor.of(id, { application: "blog" }),
+  events.VolumeSetsMissed.of(id, { sets: ["0000000c"] }),
 ];

@@ -1,5 +1,6 @@
+import { digestOfVolume } from "@aether/core/internal/storage/job/volume-digest";
 import { expect, it } from "vitest";
-import { backupsFor } from "./ownership.ts";
+import { backupsFor, listMissedSets } from "./ownership.ts";
 
 const stored = (id: string, host: string, tags: Record<string, string> = {}) => ({
   id,
@@ -50,4 +51,17 @@ it("a rebuilt cluster does not see what the old one has backed up since", () => 
   const both = [ofShop, { ...ofShop, id: "late", at: 6 }];
   const listIn = (cluster: string) => backupsFor({ ...order, cluster, replacedClusters }, both, "db.0.data").map(({ id }) => id);
   expect([listIn("c2"), listIn("c1")]).toEqual([["a1"], ["a1", "late"]]);
+});
+
+it("a volume has missed the sets that name one of its ids and have no part of it, whoever made the other parts", () => {
+  const naming = (set: string, volume: string) =>
+    stored(set, "logs.gone.spool", { set, "set-node-volumes": digestOfVolume(volume) });
+  const repository = [
+    stored("own", "db.0.data", { set: "0000000a", "set-volume": "shop/db.0.data" }),
+    naming("0000000a", "db.0.data"),
+    naming("0000000b", "db.0.data"),
+    naming("0000000c", order.volume),
+    naming("0000000d", "logs.other.spool"),
+  ];
+  expect(listMissedSets(order, repository, order.volume)).toEqual(["0000000b", "0000000c"]);
 });

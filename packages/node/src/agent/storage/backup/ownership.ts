@@ -9,10 +9,11 @@
  *
  * No rule sees what a cluster has backed up after a rebuild replaced it.
  */
-import { isAllDisks } from "@aether/core/internal/storage/job/limits";
+import { backupsListedMax, isAllDisks } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
+import { digestOfVolume } from "@aether/core/internal/storage/job/volume-digest";
 import { volumesOf } from "./machine-tags.ts";
-import type { Stored } from "./restic-output.ts";
+import { setLabelOf, type Stored } from "./restic-output.ts";
 
 type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owner" | "replacedClusters">;
 
@@ -54,6 +55,17 @@ export function claimBackups(order: Asker, all: readonly Stored[], from: string)
 /** Those that are listed for `from`, and of which a restore takes the newest. */
 export const backupsFor = (order: Asker, all: readonly Stored[], from: string): readonly Claimed[] =>
   claimBackups(order, all, from).filter(({ ownership }) => ownership !== "foreign");
+
+/** The repository also has the labels of nodes that have gone, which no catalog lists. A label names a volume by its id of that time. */
+export function listMissedSets(order: Asker, all: readonly Stored[], from: string): readonly string[] {
+  const parts = claimBackups(order, all, from);
+  const ids = new Set([from, ...parts.flatMap((part) => volumesOf(part, order.tenant))]);
+  const digests = new Set(Array.from(ids, digestOfVolume));
+  const joined = new Set(parts.map(({ tags }) => tags.get("set")));
+  const labels = all.flatMap((stored) => setLabelOf(stored).set ?? []);
+  const missed = labels.filter(({ id, nodeVolumes = [] }) => !joined.has(id) && nodeVolumes.some((each) => digests.has(each)));
+  return [...new Set(missed.map(({ id }) => id))].slice(-backupsListedMax);
+}
 
 /** Retention removes only what is certainly the volume's. A catalog of an earlier release may reach back to the id's earlier holder. */
 export const isRemovable = (order: Asker, backup: Claimed): boolean =>

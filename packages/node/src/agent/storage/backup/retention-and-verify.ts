@@ -3,7 +3,7 @@ import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } 
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
-import { applicationOf, backupsFor, claimBackups, isRemovable, type Claimed } from "./ownership.ts";
+import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, type Claimed } from "./ownership.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
@@ -17,6 +17,8 @@ export async function list(job: Job, from: string): Promise<void> {
   const claimed = claimBackups(job.order, all, from);
   job.outcome.backups = listed(claimed.filter(({ ownership }) => ownership !== "foreign"));
   if (job.order.owner !== undefined) job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
+  const missedSets = listMissedSets(job.order, all, from);
+  if (job.order.owner !== undefined && missedSets.length > 0) job.outcome.missedSets = missedSets;
   // Whoever asks for a machine is told of the other machines, and whoever asks for a volume of the other volumes.
   const volumes = all.flatMap((stored) => volumesOf(stored, tenant)).filter((volume) => isAllDisks(volume) === isAllDisks(from));
   job.outcome.others = [...new Set(volumes)]
