@@ -199,6 +199,7 @@ const entries = [
   ["WorkloadSchedulePaused", { noun: "workload", times: [] }],
   ["WorkloadScheduleResumed", { noun: "workload", times: [] }],
   ["WorkloadHandedOver", { noun: "workload", times: [] }],
+  ["WorkloadFormerNameRecorded", { noun: "workload", times: [] }],
   ["VolumeBound", { noun: "volume", times: [] }],
   ["VolumeUsed", { noun: "volume", times: [] }],
   ["VolumePathsRecorded", { noun: "volume", times: [] }],

@@ -55,7 +55,14 @@ export interface BackupCodec<R = unknown> {
    */
   readonly restore: (id: string, now: R | undefined, wanted: unknown, world?: World) => readonly DomainEvent[] | string;
   /** Why a plan leaves the thing alone for the sake of another thing, or null. `isChosen` says which things take part in the restore. */
-  readonly explainKept?: (world: World, id: string, isChosen: (noun: string, id: string) => boolean) => string | null;
+  readonly explainKept?: (
+    world: World,
+    id: string,
+    isChosen: (noun: string, id: string) => boolean,
+    goals: RestoreGoals,
+  ) => string | null;
+  /** Whether a plan treats the thing as one that the backup lacks, for the sake of other things. */
+  readonly countsAsLacking?: (world: World, id: string, goals: RestoreGoals) => boolean;
   /** Why things of this noun need the node to keep its pool, class and labels, and not to get the `restored` ones. Null if they do not. */
   readonly explainKeptProfile?: (world: World, node: string, restored: Profile, goals: RestoreGoals) => string | null;
   /** Whether a change of the thing is under way that its row does not show yet. Then {@link restore} is asked also if the row is as wanted. */

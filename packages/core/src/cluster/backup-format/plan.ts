@@ -4,7 +4,7 @@
  */
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isRecord, jsonEqual } from "../../kernel/json.ts";
-import type { BackupCodec } from "../../kernel/noun.ts";
+import type { BackupCodec, RestoreGoals } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
 import { byName, type World } from "../../kernel/world.ts";
@@ -51,6 +51,7 @@ export type Chosen = (noun: string, id: string) => boolean;
 /** What the plan of one thing must know of the others. */
 interface WholeRestore {
   readonly chosen: Chosen;
+  readonly goals: RestoreGoals;
   readonly backedUpAgents: ReadonlyMap<string, BackedUpAgent>;
   /** For NOUN/ID, a node that the restore keeps and that relies on this thing. */
   readonly neededBy: ReadonlyMap<string, string>;
@@ -115,7 +116,8 @@ export function* planSteps(
     }
     for (const id of yield* sortSteps([...ids], byText)) {
       if (++examined % stepThings === 0 || due()) yield;
-      const planned = planThing(world, name, backup, id, ofNoun.get(id), { chosen, backedUpAgents, neededBy });
+      const goal = backup.countsAsLacking?.(world, id, goals) === true ? undefined : ofNoun.get(id);
+      const planned = planThing(world, name, backup, id, goal, { chosen, goals, backedUpAgents, neededBy });
       if (planned === null) unchanged++;
       else if ("why" in planned) kept.push(planned);
       else things.push(planned);
@@ -131,7 +133,7 @@ function planThing(
   backup: BackupCodec,
   id: string,
   wanted: unknown,
-  { chosen, backedUpAgents, neededBy }: WholeRestore,
+  { chosen, goals, backedUpAgents, neededBy }: WholeRestore,
 ): PlannedThing | KeptThing | null {
   const stored = world.get(byName(noun), id);
   const current = stored === undefined ? undefined : backup.wanted(stored.row);
@@ -144,7 +146,7 @@ function planThing(
   if (user !== undefined) return { noun, id, why: `${user} uses it, and stays as it is: aether node show ${user}` };
   const node = backup.nodeOf?.(id, wanted);
   const ofNode = node === undefined ? null : explainKeptNode(world, node, backedUpAgents.get(node), wanted);
-  const why = ofNode ?? backup.explainKept?.(world, id, chosen) ?? null;
+  const why = ofNode ?? backup.explainKept?.(world, id, chosen, goals) ?? null;
   if (why !== null) return { noun, id, why };
   const kindIfStored = wanted === undefined ? "removed" : "changed";
   const kind = stored === undefined ? "created" : kindIfStored;

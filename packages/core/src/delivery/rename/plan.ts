@@ -8,11 +8,13 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeKeptFor, VolumeOwnerRenamed, VolumeRenamed } from "../../storage/volume/events.ts";
-import { writerOf, type Volume } from "../../storage/volume/state.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { keptVolumes, listVolumesIn, type Application } from "../../workloads/names/application-names.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
-import { WorkloadRenamed } from "../../workloads/workload/events.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
+import { volumeIdOf } from "../../workloads/spec/storage.ts";
+import { WorkloadFormerNameRecorded, WorkloadRenamed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ServiceRenamed } from "../application/events.ts";
 import { services } from "../application/state.ts";
@@ -63,11 +65,22 @@ function recordOnVolumes(world: World, application: Application, to: string): re
 /** Of the volumes whose full names begin with `prefix`. By such a name a volume finds the backups that were made under another id. */
 function recordFormerNames(world: World, application: Application, prefix: string): readonly DomainEvent[] {
   if (!supports(world, "ownerNames")) return [];
-  return listVolumesIn(world, application).flatMap(({ id }) => {
+  const onVolumes = listVolumesIn(world, application).flatMap(({ id }) => {
     const formerName = fullNameOfPart(world, id);
     return formerName?.startsWith(prefix) === true ? VolumeRenamed.of(id, { formerName }) : [];
   });
+  // A job makes its volumes at its first run, and another cluster may have backed them up. So the job keeps the name for them.
+  const onJobs = world.by(workloads, "application", application.name).flatMap((job) => {
+    const { shortName = job.id, tenant = null } = job.row.spec;
+    const formerName = joinFullName(application.name, shortName);
+    const isRenamed = tenant === application.tenant && `${formerName}.`.startsWith(prefix);
+    return isRenamed && lacksVolume(world, job) ? WorkloadFormerNameRecorded.of(job.id, { formerName }) : [];
+  });
+  return [...onVolumes, ...onJobs];
 }
+
+const lacksVolume = (world: World, { id, row }: Workload): boolean =>
+  row.spec.template.volumes.some((entry) => world.get(volumes, volumeIdOf(id, "0", entry))?.row.wanted !== "kept");
 
 /** Of a service or a job, also one that has been removed and whose volumes are kept. */
 export function renamePart(world: World, application: Application, from: string, to: string): Rename | Rejection {

@@ -13,7 +13,7 @@ import { WorkloadRemoved } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { RemoveService } from "../application/commands.ts";
 import { services } from "../application/state.ts";
-import { RenameApplication } from "./commands.ts";
+import { RenameApplication, RenameService } from "./commands.ts";
 
 const nouns: readonly string[] = [volumes.name, workloads.name, services.name];
 const reports = "nightly.0.reports";
@@ -29,7 +29,15 @@ class Bench extends StakesBench {
   }
 
   create(name: string): void {
-    this.run({ "app.toml": `name = "${name}"\n${blueprint}` });
+    this.deploy(name);
+    this.runJob();
+  }
+
+  deploy(name: string, more = ""): void {
+    this.run({ "app.toml": `name = "${name}"\n${blueprint}${more}` });
+  }
+
+  runJob(): void {
     if (this.world.get(volumes, reports) !== undefined) return;
     this.apply([
       VolumeBound.of(reports, { node: "a1", driver: "folder", sizeBytes: 1, tenant: null }),
@@ -86,4 +94,39 @@ it("the volumes of a removed application all get their names of the backup back"
   bench.create("shop");
   bench.must(RenameApplication.of("shop", { to: "store" }));
   expect(bench.restore(backup)).toEqual(["shop/db.0.data", "shop/nightly.0.reports"]);
+});
+
+it.for(["before", "after"])("an application that was purged %s the backup, made again and renamed keeps one name", (when) => {
+  const bench = new Bench();
+  const withVolumes = bench.backUp();
+  bench.deleteVolumes();
+  const backup = when === "before" ? bench.backUp() : withVolumes;
+  bench.deploy("shop");
+  bench.must(RenameApplication.of("shop", { to: "store" }));
+  bench.runJob();
+  expect(bench.restore(backup)).toEqual(["store/db.0.data", "store/nightly.0.reports"]);
+});
+
+it("so does one with a volume that the backup lacks", () => {
+  const bench = new Bench();
+  const backup = bench.backUp();
+  bench.deploy("shop", `[[services]]\nname = "queue"\ncommand = ["run"]\n${serviceVolumeText()}`);
+  bench.must(RenameApplication.of("shop", { to: "store" }));
+  expect(bench.restore(backup)).toEqual(["store/db.0.data", "store/nightly.0.reports", "store/queue.0.data"]);
+});
+
+it("the volume of a removed service gets that service's name of the backup back", () => {
+  const bench = new Bench();
+  const backup = bench.backUp();
+  bench.create("shop");
+  bench.must(RenameService.of("db", { to: "main" }));
+  expect(bench.restore(backup)).toEqual(["shop/db.0.data", "shop/nightly.0.reports"]);
+});
+
+it("a rename is recorded on the volume of a removed job", () => {
+  const bench = new Bench();
+  bench.create("shop");
+  bench.apply([WorkloadRemoved.of("nightly", {})]);
+  bench.must(RenameApplication.of("shop", { to: "store" }));
+  expect(bench.world.get(volumes, reports)?.row.formerFullNames).toMatchObject([{ name: `shop/${reports}` }]);
 });

@@ -5,6 +5,7 @@
  * Invariant: no entry deletes, strands or hands over a volume with data unless a person's command has named that volume, in its own words
  * or in `confirmVolumes`.
  */
+import { ApplyRestore } from "../../cluster/restoration/commands.ts";
 import { withRestored } from "../../cluster/restoration/expand.ts";
 import { isExpiredOwner } from "../../delivery/copies/expiry.ts";
 import { findStakesOfEvents } from "./find.ts";
@@ -21,7 +22,7 @@ import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { RecoverWorkload } from "../../workloads/workload/commands.ts";
 import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
-import { renameRestoredRecords } from "./renames.ts";
+import { renameRemovedServices, renameRestoredRecords } from "./renames.ts";
 import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 
@@ -40,7 +41,8 @@ export function guardData({ world, command, context, decision, registry }: Propo
   const records = [...endRecords(world, command, stakes), ...renameRestoredRecords(world, events)];
   // A restore may have recorded the new owner already. Ending that record would take the name from an application's volume.
   const recorded = new Set(events.filter(({ type }) => type === VolumeKeptFor.type).map(({ id }) => id));
-  return { ...decision, events: [...decision.events, ...records.filter(({ id }) => !recorded.has(id))] };
+  const renames = command.type === ApplyRestore.type ? renameRemovedServices(world, events) : [];
+  return { ...decision, events: [...decision.events, ...records.filter(({ id }) => !recorded.has(id)), ...renames] };
 }
 
 export function findStakesOfCommand(

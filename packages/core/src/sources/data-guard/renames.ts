@@ -6,11 +6,11 @@ import { applicationOwner } from "../../storage/consent/volume.ts";
 import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { listApplicationNames } from "../../workloads/names/application-names.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { fullNameOf, scopedNameOf, shortNameField, shortNameOf } from "../../workloads/names/names.ts";
-import { keptNameOf } from "../../workloads/names/kept.ts";
+import { fullNameOf, idOfName, scopedNameOf, shortNameField, shortNameOf } from "../../workloads/names/names.ts";
+import { keptNameOf, keptNamesIn } from "../../workloads/names/kept.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
 import { applicationVolumeIds } from "../../workloads/spec/storage.ts";
-import { ServiceRestored } from "../../delivery/application/events.ts";
+import { ServiceRemovalOrdered, ServiceRenamed, ServiceRestored } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { isRenameBetween } from "../../delivery/rename/former-names.ts";
 
@@ -43,6 +43,24 @@ export function renameRestoredRecords(world: World, events: readonly DomainEvent
       .filter(({ row }) => row.shortName === undefined && row.keptFor !== undefined && wasCalled(world, row.keptFor, application))
       .map((volume) => VolumeKeptFor.of(volume.id, { application, ...shortNameField(id, shortName) })),
   );
+}
+
+/**
+ * A service writes its name on its volumes when its removal ends. So a restore that removes it, and gives those volumes an earlier name, has
+ * to rename the service too. It does not if that name is another's now, since no deployment could tell their volumes apart.
+ */
+export function renameRemovedServices(world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  const records = events.filter((event): event is typeof VolumeKeptFor.Type => event.type === VolumeKeptFor.type);
+  const removed = events.flatMap(({ type, id }) => (type === ServiceRemovalOrdered.type ? (scopedNameOf(world, id) ?? []) : []));
+  return removed.flatMap(({ id, application, name }) => {
+    const own = world.by(volumes, "workload", id).filter(({ row }) => row.shortName === undefined);
+    const record = records.find((each) => each.application === application && own.some((volume) => volume.id === each.id));
+    const earlier = record?.shortName ?? id;
+    if (record === undefined || earlier === name) return [];
+    const isKept = keptNamesIn(world, application).some((each) => each.name === earlier);
+    if (isKept || idOfName(world, application, earlier) !== undefined) return [];
+    return ServiceRenamed.of(id, { application, ...shortNameField(id, earlier) });
+  });
 }
 
 function findApplication(world: World, volume: Volume): string | undefined {

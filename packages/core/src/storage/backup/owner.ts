@@ -6,7 +6,11 @@ import { agentSupports } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { listDataOwnerNames, listRenamedFrom } from "../../workloads/names/application-names.ts";
-import { fullNameField } from "../../workloads/names/resolve.ts";
+import type { FormerFullName } from "../../workloads/names/former-full-names.ts";
+import { joinFullName, splitFullName } from "../../workloads/names/names.ts";
+import { fullNameField, fullNameOfPart } from "../../workloads/names/resolve.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import type { Terms } from "../job/events.ts";
 import { isAllDisks, ownerListMax } from "../job/limits.ts";
 import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
@@ -26,13 +30,13 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow,
   const formerNames = listDataOwnerNames(world, application, tenant).filter((name) => name !== application);
   // Only the job that makes a backup tells its size.
   const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
-  const formerFullNames = world.get(volumes, source)?.row.formerFullNames;
+  const formerFullNames = listFormerFullNames(world, source);
   const owner = {
     application,
     formerNames: formerNames.slice(0, ownerListMax),
     renamedVolumes: listRenamedVolumes(world, [application, ...formerNames], source).slice(0, ownerListMax),
     ...fullNameField(world, source),
-    ...(formerFullNames !== undefined && { formerFullNames }),
+    ...(formerFullNames.length > 0 && { formerFullNames }),
     ...(firstBackup !== undefined && { firstBackup }),
   };
   return { owner };
@@ -49,13 +53,37 @@ export function isRetentionPaused(world: World, volume: string, node: string): b
   return supports(world, "dataOwners") && !agentSupports(world, node, "dataOwners") && ownerNamesOf(world, volume) !== undefined;
 }
 
+/** Its job has the names from before the volume existed. */
+function listFormerFullNames(world: World, volume: string): readonly FormerFullName[] {
+  const own = world.get(volumes, volume)?.row.formerFullNames ?? [];
+  const ofJob = world.get(workloads, workloadOfVolume(world, volume))?.row.formerFullNames ?? [];
+  const fullName = fullNameOfPart(world, volume);
+  if (ofJob.length === 0 || fullName === undefined) return own;
+  // The full name of an application's volume has nothing of the job's own name.
+  const rename = (formerJob: string): string =>
+    fullName.includes(".")
+      ? formerJob + fullName.slice(fullName.indexOf("."))
+      : joinFullName(splitFullName(formerJob).application ?? "", splitFullName(fullName).name);
+  return [...ofJob.map(({ name, until }) => ({ name: rename(name), until })), ...own];
+}
+
 /** The other volumes that may have had one of this one's full names before a rename. */
 function listRenamedVolumes(world: World, applications: readonly string[], volume: string): readonly string[] {
   const renamed = applications.flatMap((application) => listRenamedFrom(world, application));
   const isOfApplication = world.get(volumes, volume)?.row.shortName !== undefined;
   const ending = volume.slice(volume.indexOf("."));
+  const presentApplications = new Set([...applications, ...renamed.map(({ row }) => row.application)]);
+  const ofJobs = [...presentApplications]
+    .flatMap((each) => world.by(workloads, "application", each))
+    .map(({ id }) => `${id}${ending}`);
   const ids = isOfApplication
     ? renamed.flatMap(({ row }) => world.by(volumes, "keptFor", row.application).map(({ id }) => id))
-    : renamed.map(({ id }) => `${id}${ending}`);
+    : [...renamed.map(({ id }) => `${id}${ending}`), ...listFormerNamesakes(world, volume, ofJobs)];
   return [...new Set(ids)].filter((id) => id !== volume);
+}
+
+/** Those of `others` that once had the volume's full name, or one of its former ones. */
+function listFormerNamesakes(world: World, volume: string, others: readonly string[]): readonly string[] {
+  const names = new Set([fullNameOfPart(world, volume), ...listFormerFullNames(world, volume).map(({ name }) => name)]);
+  return others.filter((other) => listFormerFullNames(world, other).some(({ name }) => names.has(name)));
 }

@@ -5,7 +5,10 @@ import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
-import type { BackupCodec } from "../../kernel/noun.ts";
+import type { BackupCodec, RestoreGoals } from "../../kernel/noun.ts";
+import type { World } from "../../kernel/world.ts";
+import { formerFullNamesMax } from "../../workloads/names/former-full-names.ts";
+import { keepsPresentName } from "../../workloads/names/restored-names.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
 import {
   Binding,
@@ -27,7 +30,7 @@ import {
   VolumeUsed,
 } from "./events.ts";
 import { explainKeptProfile } from "./kept-profile.ts";
-import { findNamesake, ownerNamesMax, unbound, unreplicated } from "./state.ts";
+import { findNamesake, ownerNamesMax, unbound, unreplicated, volumes } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
@@ -45,7 +48,7 @@ const Desired = Schema.Struct({
   keptAs: Schema.optionalKey(Name),
   shortName: Schema.optionalKey(Name),
   ownerNames: Schema.optionalKey(listOf(Name, ownerNamesMax)),
-  formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), ownerNamesMax)),
+  formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
 });
@@ -55,6 +58,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   v: 1,
   upcast: {},
   explainKeptProfile,
+  explainKept: (world, id, _isChosen, goals) => explainKeptName(world, id, goals),
   wanted: (row) => {
     const { node, sizeBytes, tenant, used, workload, requestedNode, attachedTo, formerly, origin } = row;
     const standalone = { ...(requestedNode !== undefined && { requestedNode }), ...(attachedTo !== undefined && { attachedTo }) };
@@ -154,4 +158,12 @@ function restoreNames(id: string, now: VolumeRow, wanted: unknown): readonly Dom
   const isRenamed = keptFor !== now.keptFor || keptAs !== now.keptAs;
   if (!isRenamed || tenant !== now.tenant || shortName !== now.shortName || wanted.workload !== now.workload) return undefined;
   return [VolumeKeptFor.of(id, { application: keptFor, ...(keptAs !== undefined && { shortName: keptAs }) })];
+}
+
+function explainKeptName(world: World, id: string, goals: RestoreGoals): string | null {
+  const row = world.get(volumes, id)?.row;
+  const goal = goals.get(volumes.name)?.get(id);
+  if (row?.keptFor === undefined || !Schema.is(Desired)(goal) || goal.keptFor === undefined) return null;
+  if (!keepsPresentName(world, { name: row.keptFor, tenant: row.tenant }, goal.keptFor, goals)) return null;
+  return `it stays with the other volumes of ${row.keptFor}, which would not all get the name ${goal.keptFor} back`;
 }

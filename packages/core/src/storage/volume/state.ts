@@ -5,6 +5,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
+import { withFormerFullName } from "../../workloads/names/former-full-names.ts";
 import type { VolumeEvent } from "./events.ts";
 import { roomSums } from "../../workloads/bid/protocol.ts";
 import {
@@ -217,11 +218,6 @@ function withOwnerNames(row: VolumeRow, from: string, to: string): VolumeRow {
   // A list without the present name is that of an earlier owner.
   const earlier = row.ownerNames?.includes(from) === true ? row.ownerNames.filter((name) => name !== from && name !== to) : [];
   return { ...row, ownerNames: [...earlier, from, to].slice(-ownerNamesMax) };
-}
-
-function withFormerFullName(row: VolumeRow, name: string, until: number): VolumeRow {
-  const others = (row.formerFullNames ?? []).filter((former) => former.name !== name);
-  return { ...row, formerFullNames: [...others, { name, until }].slice(-ownerNamesMax) };
 }
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");

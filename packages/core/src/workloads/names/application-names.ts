@@ -3,7 +3,7 @@ import { services, type Service } from "../../delivery/application/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import { scopedNamesIn } from "./names.ts";
+import { workloads } from "../workload/state.ts";
 
 /** Another tenant may have had the application's name before, and left jobs and volumes under it. */
 export interface Application {
@@ -28,9 +28,9 @@ export function listDataOwnerNames(world: World, application: string, tenant: st
   return [...new Set([...listApplicationNames(world, application), ...recorded])];
 }
 
-/** The volumes of the application's services and jobs, and those that are kept for it. */
+/** The volumes of the application's services and jobs, also of removed jobs, and those that are kept for it. */
 export function listVolumesIn(world: World, application: Application): readonly Volume[] {
-  const inUse = scopedNamesIn(world, application.name)
+  const inUse = [...world.by(services, "application", application.name), ...world.by(workloads, "application", application.name)]
     .flatMap(({ id }) => world.by(volumes, "workload", id))
     .filter(({ row }) => row.keptFor === undefined && row.tenant === application.tenant);
   return [...inUse, ...keptVolumes(world, application)];

@@ -76,6 +76,14 @@ export const WorkloadScheduleResumed = defineEvent({ type: "WorkloadScheduleResu
 /** Another application takes its id. What happened before is not shown to somebody who has access only to that application. */
 export const WorkloadHandedOver = defineEvent({ type: "WorkloadHandedOver", v: 1, level: levelFor("accessScopes"), fields: {} });
 
+/** A rename takes this full name from a job that has not made all its volumes yet. A restore gives the rename's time in `until`. */
+export const WorkloadFormerNameRecorded = defineEvent({
+  type: "WorkloadFormerNameRecorded",
+  v: 1,
+  level: levelFor("ownerNames"),
+  fields: { formerName: text(255), until: Schema.optionalKey(Timestamp) },
+});
+
 export const workloadEvents = [
   WorkloadDeclared,
   WorkloadStarted,
@@ -97,5 +105,6 @@ export const workloadEvents = [
   WorkloadSchedulePaused,
   WorkloadScheduleResumed,
   WorkloadHandedOver,
+  WorkloadFormerNameRecorded,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

@@ -4,17 +4,21 @@ import { supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { levelFor } from "../../kernel/features.ts";
+import { listOf, text, Timestamp } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { BackupCodec } from "../../kernel/noun.ts";
+import type { BackupCodec, RestoreGoals } from "../../kernel/noun.ts";
 import { listDataOwnerNames } from "../names/application-names.ts";
+import { formerFullNamesMax } from "../names/former-full-names.ts";
+import { keepsPresentName } from "../names/restored-names.ts";
 import { specFeatureLevel } from "../spec/feature-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import {
   WorkloadDeclared,
+  WorkloadFormerNameRecorded,
   WorkloadRecovered,
   WorkloadRemoved,
   WorkloadStarted,
@@ -30,6 +34,7 @@ const Desired = Schema.Struct({
   spec: WorkloadSpec,
   state: Schema.Literals(["running", "stopped", "removed"]),
   stoppedSlots: Schema.optionalKey(StoppedSlots),
+  formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
 });
 export type Desired = typeof Desired.Type;
 
@@ -41,11 +46,13 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
     spec: row.spec,
     state: desiredState(row),
     ...(row.stoppedSlots && { stoppedSlots: row.stoppedSlots }),
+    ...(row.formerFullNames && { formerFullNames: row.formerFullNames }),
   }),
   observed: ({ spec: _spec, ...observed }) => observed,
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
   level: (wanted) => {
-    const { spec, stoppedSlots } = wanted as Desired;
+    const { spec, stoppedSlots, formerFullNames } = wanted as Desired;
+    if (formerFullNames !== undefined) return Math.max(specFeatureLevel(spec), levelFor("ownerNames"));
     return stoppedSlots === undefined ? specFeatureLevel(spec) : levelFor("stopsAndStarts");
   },
   restore: (id, now, wanted, world) => {
@@ -58,9 +65,14 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
       wanted,
       (desired) =>
         obstacle(now, desired.spec) ??
-        specFaults(desired.spec)[0]?.message ?? [...eventsTo(id, now, desired), ...restoreStops(id, now, desired)],
+        specFaults(desired.spec)[0]?.message ?? [
+          ...eventsTo(id, now, desired),
+          ...restoreStops(id, now, desired),
+          ...restoreFormerNames(id, now, desired),
+        ],
     );
   },
+  countsAsLacking: wouldLeaveItsApplication,
   check: (before, after, changed) => strayJobRefusal(before, after, changed) ?? jobMountsRefusal(before, after, changed),
 };
 
@@ -73,6 +85,14 @@ function isEarlierHolder(world: World, { spec }: WorkloadRow, wanted: unknown): 
   const earlier = wanted.spec.application;
   if (wanted.state !== "removed" || earlier === undefined) return false;
   return !listDataOwnerNames(world, spec.application, spec.tenant ?? null).includes(earlier);
+}
+
+/** Whether the backup's removed job would take its volumes back to a former name, while the application's others keep the present one. */
+function wouldLeaveItsApplication(world: World, id: string, goals: RestoreGoals): boolean {
+  const { application, tenant = null } = world.get(workloads, id)?.row.spec ?? {};
+  const goal = goals.get(workloads.name)?.get(id);
+  if (application === undefined || !Schema.is(Desired)(goal) || goal.state !== "removed") return false;
+  return keepsPresentName(world, { name: application, tenant }, goal.spec.application ?? application, goals);
 }
 
 function jobMountsRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
@@ -106,6 +126,16 @@ function strayJobRefusal(before: World, after: World, changed: ReadonlySet<strin
 /** A restore stops the instances that the backup has as stopped, and starts none that a person has stopped since. */
 function restoreStops(id: string, row: WorkloadRow | undefined, { stoppedSlots = [] }: Desired): readonly DomainEvent[] {
   return setStoppedSlots(id, row, [...(row?.stoppedSlots ?? []), ...stoppedSlots]);
+}
+
+/** A job that stays in its application keeps its own record. One that changes it loses that record, as at every handover. */
+function restoreFormerNames(
+  id: string,
+  row: WorkloadRow | undefined,
+  { spec, formerFullNames = [] }: Desired,
+): readonly DomainEvent[] {
+  if (row !== undefined && row.spec.application === spec.application) return [];
+  return formerFullNames.map(({ name, until }) => WorkloadFormerNameRecorded.of(id, { formerName: name, until }));
 }
 
 /** No event if the row has just these slots. */

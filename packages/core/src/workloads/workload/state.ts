@@ -3,6 +3,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { World } from "../../kernel/world.ts";
+import { withFormerFullName, type FormerFullName } from "../names/former-full-names.ts";
 import { listOnlyAwaited, listUsedServices } from "../spec/bindings.ts";
 import { hasMetricsPort } from "../spec/private-network.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
@@ -45,6 +46,8 @@ export interface WorkloadRow {
   readonly isPaused?: true;
   /** The entry in which another application last took its id. Level 8. */
   readonly handedOver?: { readonly index: number; readonly at: number };
+  /** Of a job that was renamed before it had made all its volumes. Level 8. */
+  readonly formerFullNames?: readonly FormerFullName[];
 }
 
 export const removedKeptMs = 7 * 86_400_000;
@@ -159,7 +162,9 @@ export function evolveWorkload(
       // The next due time counts from `since`, so those of the pause are not made up for.
       return { ...unpaused(row), since: at };
     case "WorkloadHandedOver":
-      return { ...row, handedOver: { index, at } };
+      return { ...withoutFormerFullNames(row), handedOver: { index, at } };
+    case "WorkloadFormerNameRecorded":
+      return withFormerFullName(row, event.formerName, event.until ?? at);
     case "WorkloadRetained":
       return { ...row, purgeAt: null };
     case "WorkloadPurged":
@@ -176,6 +181,8 @@ export function evolveWorkload(
       throw foreignEvent("workload", event);
   }
 }
+
+const withoutFormerFullNames = ({ formerFullNames: _formerFullNames, ...row }: WorkloadRow): WorkloadRow => row;
 
 function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: number, created: number): WorkloadRow {
   if (before === undefined)

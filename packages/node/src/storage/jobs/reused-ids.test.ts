@@ -6,10 +6,13 @@ import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { findLogTarget } from "@aether/core/internal/workloads/exec/log-sources";
 import { selectsLog } from "@aether/core/internal/workloads/logs/search";
+import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
 import { ask, id, made, report } from "./testing/job-market.ts";
 import { backedUpBlog, blueprintOf, lastJob } from "./testing/sites.ts";
+import { VolumeBound } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
@@ -101,6 +104,71 @@ it("a volume's order has each full name that a rename of its service or applicat
   await site.order("RenameApplication", "blog", { to: "news" });
   const formerFullNames = ["blog/db.0.data", "blog/main.0.data"].map((name) => ({ name, until: expect.any(Number) }));
   expect(await ownerInOrder(site, id)).toMatchObject({ fullName: "news/main.0.data", formerFullNames });
+});
+
+describe("a job's volume that does not exist at a rename", () => {
+  const job = `[[jobs]]\nname = "nightly"\ncommand = ["run"]\nschedule = "0 3 1 1 *"
+volumes = [{ name = "reports", path = "reports", size = "1GiB" }]\n`;
+  const reports = "nightly.0.reports";
+
+  async function renamed(): Promise<Site> {
+    const site = await backedUpBlog();
+    await site.deploy(blueprintOf("blog") + job);
+    await site.pass(20_000);
+    await site.order("RenameService", "nightly", { to: "daily" });
+    await site.order("RenameApplication", "blog", { to: "news" });
+    expect(site.world.get(volumes, reports)).toBeUndefined();
+    return site;
+  }
+
+  it("has its former names in its orders", async () => {
+    const formerFullNames = ["blog/nightly.0.reports", "blog/daily.0.reports"].map((name) => ({
+      name,
+      until: expect.any(Number),
+    }));
+    expect(await ownerInOrder(await renamed(), reports)).toMatchObject({ fullName: "news/daily.0.reports", formerFullNames });
+  });
+
+  it("has them in a rebuilt cluster too", async () => {
+    const { row } = (await renamed()).world.get(workloads, "nightly")!;
+    const events = workloadBackup.restore("nightly", undefined, workloadBackup.wanted(row));
+    if (typeof events === "string") throw new Error(events);
+    const rebuilt = await backedUpBlog();
+    rebuilt.apply(events);
+    expect(rebuilt.world.get(workloads, "nightly")?.row.formerFullNames).toHaveLength(2);
+    expect(workloadBackup.wanted(rebuilt.world.get(workloads, "nightly")!.row)).toEqual(workloadBackup.wanted(row));
+  });
+
+  it("keeps its backups from the next holder of a former name", async () => {
+    const site = await renamed();
+    await site.deploy(blueprintOf("blog").replaceAll(/restic|backups/g, "other") + job, undefined, {
+      confirmVolumes: [id, "blog-db.0.data", `blog-${reports}`],
+    });
+    await site.pass(20_000);
+    expect((await ownerInOrder(site, `blog-${reports}`))?.renamedVolumes).toContain(reports);
+  });
+
+  it("leaves them to no other application that gets the job's id", async () => {
+    const site = await renamed();
+    await removeBlog(site);
+    await site.deploy(blueprintOf("wiki") + job);
+    await site.pass(20_000);
+    const owner = await ownerInOrder(site, reports);
+    expect([owner?.fullName, owner?.formerFullNames]).toEqual(["wiki/nightly.0.reports", undefined]);
+  });
+});
+
+it("the volume of a renamed job keeps its backups from a new job of the former name", async () => {
+  const jobOf = (name: string): string => `[[jobs]]\nname = "${name}"\ncommand = ["run"]\nschedule = "0 3 1 1 *"
+volumes = [{ name = "reports", path = "reports", size = "1GiB" }]\n`;
+  const site = await backedUpBlog();
+  await site.deploy(blueprintOf("blog") + jobOf("nightly"));
+  await site.pass(20_000);
+  site.apply([VolumeBound.of("nightly.0.reports", { node: "a1", driver: "folder", sizeBytes: 1, tenant: null })]);
+  await site.order("RenameService", "nightly", { to: "daily" });
+  await site.deploy(blueprintOf("blog") + jobOf("daily") + jobOf("nightly"));
+  await site.pass(20_000);
+  expect((await ownerInOrder(site, "blog-nightly.0.reports"))?.renamedVolumes).toEqual(["nightly.0.reports"]);
 });
 
 it("a renamed application that is removed and deployed again still owns the backups of its former name", async () => {

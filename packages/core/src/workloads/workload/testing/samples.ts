@@ -23,5 +23,6 @@ export const samples = [
   events.WorkloadHandedOver.of("report", {}),
   events.WorkloadStaged.of("report", { staged: { deployments: ["web.2"], at: next, position: 0, spec: null } }),
   events.WorkloadReleased.of("report", { deployments: ["web.2"], at: next, position: 0, previous: specOf() }),
+  events.WorkloadFormerNameRecorded.of("report", { formerName: "shop/report" }),
   events.WorkloadRenamed.of("report", { application: "store", shortName: "summary" }),
 ];
