@@ -88,7 +88,7 @@ const restoreCluster = (index: number): Move => ({
     return (
       backup !== undefined &&
       isAllSettled(model) &&
-      model.applications.every((each) => expected.stoppedAfter(backup, each) !== null && expected.knowsDatabaseName(backup, each))
+      model.applications.every((each) => expected.stoppedAfter(backup, each) !== null)
     );
   },
   disturbsAll: true,

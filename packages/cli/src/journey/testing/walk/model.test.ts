@@ -66,6 +66,11 @@ describe("the walk's model", () => {
     expect(shopAfter(...steps, "restore-cluster:newest")).toMatchObject({ presence: "removed", settings: { name: "shop" } });
   });
 
+  it("it takes back the name of that application's database too", () => {
+    const steps = ["create:same", "remove:keep", "back-up-cluster:now", "create:same", "rename:database"];
+    expect(shopAfter(...steps, "restore-cluster:newest")).toMatchObject({ settings: { databaseName: "db" } });
+  });
+
   it("a restore of the cluster stops what was stopped at its backup", () => {
     expect(shopAfter("create:same", "stop:worker", "back-up-cluster:now", "start:all", "restore-cluster:newest").stopped).toBe(
       "worker",

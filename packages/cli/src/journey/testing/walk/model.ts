@@ -247,10 +247,6 @@ export function stoppedAfter(backup: ClusterBackup, { owner, stopped }: Applicat
   return stopped === "nothing" || earlier === "all" ? earlier : null;
 }
 
-/** The manual does not say which name a database keeps that the backup has as removed, and that has been renamed since. */
-export const knowsDatabaseName = (backup: ClusterBackup, { owner, settings }: Application): boolean =>
-  (backup.keptNames[owner] ?? settings).databaseName === settings.databaseName;
-
 /** It changes no data. */
 export function restoreCluster(model: Model, backup: ClusterBackup): void {
   for (const application of model.applications) {
@@ -269,9 +265,10 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
       application.isReleaseQueued = hasOtherRelease && application.stopped === "database";
     } else if (application.presence === "deployed") remove(application);
     // The volumes of a removed application get their old names back too.
-    const { name: keptName } = backup.keptNames[application.owner] ?? application.settings;
-    if (keptName !== application.settings.name) application.renamedIn = model.period;
-    change(application, { name: keptName });
+    const kept = backup.keptNames[application.owner] ?? application.settings;
+    const isRenamed = kept.name !== application.settings.name || kept.databaseName !== application.settings.databaseName;
+    if (isRenamed) application.renamedIn = model.period;
+    change(application, { name: kept.name, databaseName: kept.databaseName });
   }
 }
 
