@@ -15,6 +15,7 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["task-stuck", { endedBy: "task-unstuck" }],
   ["deadman-stuck", { endedBy: "deadman-unstuck" }],
   ["secrets-missing", { endedBy: "secrets-not-missing" }],
+  ["state-too-large", { endedBy: "state-fits" }],
   ["other-machine", {}],
   ["tenants-not-filtered", { endedBy: "tenants-filtered" }],
   ["ports-not-private", { endedBy: "ports-private" }],

@@ -6,12 +6,16 @@ import type { AgentPorts } from "../ports.ts";
 const statesBytesMax = agentFrameBytesMax - 1024;
 
 export class Receipts {
-  readonly #ports: Pick<AgentPorts, "boot" | "clock">;
+  readonly #ports: Pick<AgentPorts, "boot" | "clock" | "log">;
   /** States as JSON, by thing. */
   readonly #recorded = new Map<string, string>();
   #sent: ReadonlyMap<string, string> | null = null;
   /** Things whose state the cluster did not record. They wait for {@link retry}, so that they are not sent in a loop and hold up no others. */
   readonly #failed = new Set<string>();
+  /** The first thing whose state found no room in the last frame. It leads the next, so that states which keep changing cannot starve it. */
+  #passedOver: string | undefined;
+  /** Things whose state fits no frame. The cluster waits for them in vain, so each is a warning, which becomes a finding. */
+  readonly #oversized = new Set<string>();
   #sequence = 0;
   /** The cluster raises its generation at a recovery. Its log may then have lost receipts, so all states are sent again. */
   #generation = 0;
@@ -20,7 +24,7 @@ export class Receipts {
   /** The generation in which {@link isComplete} has become true. */
   #completeIn = 0;
 
-  constructor(ports: Pick<AgentPorts, "boot" | "clock">) {
+  constructor(ports: Pick<AgentPorts, "boot" | "clock" | "log">) {
     this.#ports = ports;
   }
 
@@ -31,18 +35,8 @@ export class Receipts {
     this.#generation = epoch.generation;
     for (const kept of [this.#recorded, this.#known])
       for (const thing of kept.keys()) if (!Object.hasOwn(states, thing)) kept.delete(thing);
-    const sent = new Map<string, string>();
-    let room = statesBytesMax;
-    for (const [thing, state] of Object.entries(states)) {
-      const text = JSON.stringify(state);
-      if (text === this.#recorded.get(thing) || this.#failed.has(thing)) continue;
-      const bytes = Buffer.byteLength(`"${thing}":${text},`);
-      if (bytes > room || sent.size === receiptsMax) continue;
-      room -= bytes;
-      sent.set(thing, text);
-      // If the answer is lost, nobody knows which of the two states the row has.
-      this.#recorded.delete(thing);
-    }
+    for (const thing of this.#oversized) if (!Object.hasOwn(states, thing)) this.#endWarning(thing);
+    const sent = this.#fillFrame(states);
     if (sent.size === 0) return null;
     this.#sent = sent;
     // The clock carries the sequence over a restart of the process.
@@ -83,5 +77,45 @@ export class Receipts {
   restart(): void {
     this.#sent = null;
     this.retry();
+  }
+
+  /** The unrecorded states that fit one frame, as JSON by thing. */
+  #fillFrame(states: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
+    const things = Object.keys(states);
+    const passedOverAt = things.indexOf(this.#passedOver ?? "");
+    if (passedOverAt > 0) things.unshift(...things.splice(passedOverAt, 1));
+    this.#passedOver = undefined;
+    const sent = new Map<string, string>();
+    let room = statesBytesMax;
+    for (const thing of things) {
+      const text = JSON.stringify(states[thing]);
+      if (text === this.#recorded.get(thing) || this.#failed.has(thing)) continue;
+      const bytes = Buffer.byteLength(`"${thing}":${text},`);
+      if (bytes > statesBytesMax) {
+        this.#warnOfSize(thing, bytes);
+        // A return to the recorded state must pass this check too, which ends the warning.
+        this.#recorded.delete(thing);
+        continue;
+      }
+      this.#endWarning(thing);
+      if (bytes > room) this.#passedOver ??= thing;
+      if (bytes > room || sent.size === receiptsMax) continue;
+      room -= bytes;
+      sent.set(thing, text);
+      // If the answer is lost, nobody knows which of the two states the row has.
+      this.#recorded.delete(thing);
+    }
+    return sent;
+  }
+
+  #warnOfSize(thing: string, bytes: number): void {
+    if (this.#oversized.has(thing)) return;
+    this.#oversized.add(thing);
+    const why = `its state of ${Math.ceil(bytes / 1024)} KiB is too large to report, so the cluster has an older one`;
+    this.#ports.log.warn("state-too-large", { task: thing, why });
+  }
+
+  #endWarning(thing: string): void {
+    if (this.#oversized.delete(thing)) this.#ports.log.info("state-fits", { task: thing });
   }
 }
