@@ -1,6 +1,7 @@
 /** The agent's side of its machine: it says which system runs on which hardware, and boots the installer when it is told to. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { agentFrameBytesMax } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { machineFilePath, type MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
 import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import type { MachineReport } from "@aether/core/internal/metal/install-protocol/installed";
@@ -23,6 +24,8 @@ interface Obeyed {
 }
 
 const obeyedFile = "installer-order.json";
+/** The rest of the frame is for its stamp, the system and a fault. */
+const inventoryBytesMax = agentFrameBytesMax - 8_192;
 
 export class MachineReporter {
   readonly #options: HostControlOptions;
@@ -68,7 +71,7 @@ export class MachineReporter {
     this.#inspection = inspection;
     this.#seen = undefined;
     const { root, inspect } = this.#reader;
-    const [file, facts] = await Promise.allSettled([readMachineFile(root), inspect(root)]);
+    const [file, facts] = await Promise.allSettled([readMachineFile(root), inspect(root).then(requireFit)]);
     if (inspection !== this.#inspection) return;
     const installed = file.status === "fulfilled" ? file.value : null;
     const failed = [file, facts].find((one) => one.status === "rejected");
@@ -94,6 +97,12 @@ export class MachineReporter {
     log.warn("booting-installer", { order });
     await this.#control.reboot("installer");
   }
+}
+
+/** A receipt that fits no frame is never sent, and an installation or an inspection would wait for it. */
+function requireFit(inventory: MachineInventory): MachineInventory {
+  if (Buffer.byteLength(JSON.stringify(inventory)) <= inventoryBytesMax) return inventory;
+  throw new Error(`its inventory of ${inventory.disks.length} disks and ${inventory.nics.length} NICs is too large to report`);
 }
 
 async function readMachineFile(root: string): Promise<MachineFile | null> {

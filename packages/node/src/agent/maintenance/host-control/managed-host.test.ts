@@ -124,6 +124,16 @@ describe("the agent of a machine", () => {
     await reported(3).toMatchObject({ plan: null, fault: expect.stringContaining("damaged") });
   });
 
+  it("reports a fault in place of facts that fit no frame, because its receipt also proves an installation", async () => {
+    const signatures = Array.from({ length: 16 }, (_, partition) => ({ partition, type: "xfs", label: "x".repeat(128) }));
+    const disk = { content: { state: "data", table: "gpt", signatures } };
+    const inventory = { ...anInventory(1), disks: Array.from({ length: 128 }, () => disk) } as never;
+    const reporter = new MachineReporter(options, standIn().control, { root: "/nowhere", inspect: async () => inventory });
+    reporter.obey(machine(1));
+    await expect.poll(() => reporter.states["machine/m1"]?.fault).toMatch(/too large to report/);
+    expect(reporter.states["machine/m1"]?.facts).toBeNull();
+  });
+
   it("boots the installer once for an order, also if the box comes back in its system", async () => {
     const { calls, control } = standIn();
     const folder = memoryFolder();
