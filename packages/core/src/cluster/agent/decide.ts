@@ -13,6 +13,7 @@ import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Command, type Decide, type DecideContext, type Decision } from "../../kernel/command.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { forgetLeftovers } from "../../storage/volume/leftovers.ts";
 import { isAdmin, notAdmin } from "../cluster/access.ts";
 import { DrainNode } from "../member/commands.ts";
 import { decideDrain as decideMemberDrain } from "../member/decide.ts";
@@ -198,7 +199,7 @@ function decideRevoke(row: AgentRow, { id, reason = "" }: typeof commands.Revoke
 /**
  * Acts on the row's due time (`dueOf`), and does nothing before it:
  * - an evacuation ends at its deadline, whatever still runs;
- * - the row of an agent that has left is removed after a year;
+ * - the row of an agent that has left is removed after a year, and with it what volumes know of the data that it had set aside;
  * - a shutdown ends after 10 s without the agent's receipt.
  */
 function decideExpire(world: World, { id }: typeof commands.ExpireAgent.Type, context: DecideContext): Decision {
@@ -207,7 +208,7 @@ function decideExpire(world: World, { id }: typeof commands.ExpireAgent.Type, co
   const dueAtMs = dueOf(row);
   if (dueAtMs === null || context.at < dueAtMs) return nothing;
   if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
-  if (row.left) return { events: [events.AgentForgotten.of(id, {})] };
+  if (row.left) return { events: [...forgetLeftovers(world, id), events.AgentForgotten.of(id, {})] };
   return { events: [events.AgentLeft.of(id, { confirmed: false })] };
 }
 

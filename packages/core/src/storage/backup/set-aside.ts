@@ -1,5 +1,5 @@
 /** Data that a node has set aside when a restore or a promotion made another node the primary. A job of the kind `reclaim` brings it back. */
-import { agentSupports } from "../../cluster/agent/state.ts";
+import { agents, agentSupports } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { refuseFeature } from "../../kernel/features.ts";
@@ -9,6 +9,7 @@ import { isResponding } from "../failover/volume-failover.ts";
 import { asideTimeOf, keptSnapshotName } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { type VolumeJob, replacesData, volumeJobs } from "../job/state.ts";
+import { listLeftovers } from "../volume/leftovers.ts";
 import { volumes } from "../volume/state.ts";
 import type { SetAside, Undo } from "./shapes.ts";
 import { listSnapshots } from "./target.ts";
@@ -16,7 +17,8 @@ import { parseCompactTime } from "../../kernel/text/day-text.ts";
 
 /** Oldest first. */
 export function listSetAside(world: World, volume: string): readonly SetAside[] {
-  const leftovers = world.get(volumes, volume)?.row.leftovers ?? [];
+  const row = world.get(volumes, volume)?.row;
+  const leftovers = row === undefined ? [] : listLeftovers(world, row);
   const all = leftovers.flatMap(({ node, folders }) => {
     const times = folders?.flatMap((folder) => asideTimeOf(folder) ?? []) ?? [];
     return times.map((time) => ({ id: `${node}/${time}`, node, time, at: parseCompactTime(time) }));
@@ -26,6 +28,8 @@ export function listSetAside(world: World, volume: string): readonly SetAside[] 
 
 export function reclaimRefusal(world: World, volume: string, { node, time }: Pick<SetAside, "node" | "time">): Rejection | null {
   if (!supports(world, "reclaims")) return refuseFeature("reclaims");
+  if (world.get(agents, node)?.row.left === true)
+    return reject("conflict", `${node} has left the cluster`, "to get data that it has set aside, let that host join again");
   if (!listSetAside(world, volume).some((each) => each.node === node && each.time === time))
     return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
   if (!isResponding(world, node))

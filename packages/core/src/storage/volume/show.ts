@@ -10,6 +10,7 @@ import { serialOf } from "../../workloads/placement/machine-record.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { activePlacementsOf } from "./attach.ts";
+import { listLeftovers } from "./leftovers.ts";
 import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
@@ -26,7 +27,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const { id, row } = volume;
   // A scope does not see the workload of a removed service, and its next deployment must know who wrote the data.
   const wholeWorld = world.confinement?.whole ?? world;
-  const { node, driver, sizeBytes, tenant, wanted, replica, promoted, leftovers } = row;
+  const { node, driver, sizeBytes, tenant, wanted, replica, promoted } = row;
   const rival = findRival(world, volume);
   const usedBytes = usedBytesOf(world, volume);
   const declared = replicationOf(world, id);
@@ -59,7 +60,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     inUse: usersOfVolume(world, id).some((user) => user.row.node === node || row.shortName !== undefined),
     replication: declared === undefined && replica === null ? null : replication,
     promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
-    leftovers,
+    leftovers: listLeftovers(world, row),
     ...(row.location !== undefined && { location: row.location }),
     ...(rival && { rival: rival.node }),
     workload: workloadOfVolume(wholeWorld, id),

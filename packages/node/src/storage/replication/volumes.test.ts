@@ -1,10 +1,13 @@
 /** What becomes of an instance with a volume when its node dies or drains. */
-import { agents } from "@aether/core/internal/cluster/agent/state";
+import { agents, dueOf } from "@aether/core/internal/cluster/agent/state";
 import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
 import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
+import { registry } from "@aether/core/internal/registry";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { listSetAside } from "@aether/core/internal/storage/backup/set-aside";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -100,6 +103,28 @@ it("beyond max_loss only an operator promotes, after the proof, and accepts the 
   expect(m.where("db")).toEqual([]);
   await report(m, "a2", { unpacked: true });
   expect([m.where("db"), disk(m), shown(m).leftovers]).toEqual([["a2 running"], [0, 1], [{ node: "a1", folders: null }]]);
+});
+
+it("the data that a node has set aside is not offered once the node has left, and is forgotten with the node", async () => {
+  const m = await running(replicated({ maxLossMs: 90_000 }));
+  await fence(m);
+  await report(m, "a2", { unpacked: true });
+  await report(m, "a1", { leftovers: [`/data/${id}@aside-20260101T000000.000Z`] });
+  const stored = () => m.world.get(volumes, id)?.row.leftovers.map(({ node }) => node);
+  expect(listSetAside(m.world, id)).toMatchObject([{ node: "a1" }]);
+
+  await m.order("ShutDownAgent", "a1", { force: true, reason: "scrapped" });
+  await m.pass(11_000);
+  expect(m.world.get(agents, "a1")?.row.left).toBe(true);
+  expect([shown(m).leftovers, listSetAside(m.world, id)]).toEqual([[], []]);
+  // The host may still join again, and must then find the volume in its view.
+  expect(stored()).toEqual(["a1"]);
+
+  const expire = registry.command("ExpireAgent")!;
+  const at = dueOf(m.world.get(agents, "a1")!.row)!;
+  const decision = expire.decide(m.world, { type: "ExpireAgent", id: "a1" }, { actor: memberOf("n1"), at, bits: "" });
+  m.apply("events" in decision ? decision.events : []);
+  expect([m.world.get(agents, "a1"), stored()]).toEqual([undefined, []]);
 });
 
 it("a stopped workload's replica needs the proof too", async () => {
