@@ -82,7 +82,7 @@ async function expectRulesAfterFlush(machine: ProbeMachine): Promise<void> {
     async () =>
       void (await machine.run("grep -q 'dport 8098' $(find /var/lib/aether* -maxdepth 3 -name docker-rules.json) /dev/null")),
   );
-  for (const flush of ["nft flush ruleset", "iptables -F; iptables -t nat -F"]) {
+  for (const flush of ["nft flush ruleset", "iptables -F; iptables -t nat -F", "iptables -F", "iptables -t nat -F"]) {
     await machine.run(flush);
     await eventually(async () => expect(await listRules()).toBe(before), 60_000);
   }

@@ -9,6 +9,8 @@ import { makeRunFolder } from "../launcher.ts";
 import { PodmanRules } from "./podman-rules.ts";
 import { pidFile } from "./podman.ts";
 
+const wholeRules = "--dport 25432 -j NETAVARK_FORWARD";
+
 /** A node with one container, whose rules are gone. `restored` is what iptables lists after a reload. */
 function flushedNode(restored: string) {
   const folder = mkdtempSync(join(tmpdir(), "aether-podman-"));
@@ -37,7 +39,7 @@ function flushedNode(restored: string) {
 
 describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
   it("is reloaded after each flush, also if no check lies between a reload and the next flush", async () => {
-    const { rules, flush, countReloads } = flushedNode("NETAVARK 25432");
+    const { rules, flush, countReloads } = flushedNode(wholeRules);
     await rules.check();
     flush();
     await rules.check();
@@ -46,7 +48,7 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
   });
 
   it("is reloaded at the next check if podman has failed", async () => {
-    const { rules, failOnce, countReloads } = flushedNode("NETAVARK 25432");
+    const { rules, failOnce, countReloads } = flushedNode(wholeRules);
     failOnce("podman");
     await expect(rules.check()).rejects.toThrow("podman");
     await rules.check();
@@ -54,7 +56,7 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
   });
 
   it("is left alone if only one listing of the rules has failed", async () => {
-    const { rules, failOnce, countReloads } = flushedNode("NETAVARK 25432");
+    const { rules, failOnce, countReloads } = flushedNode(wholeRules);
     await rules.check();
     failOnce("iptables");
     await rules.check();

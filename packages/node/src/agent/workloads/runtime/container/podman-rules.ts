@@ -1,6 +1,6 @@
 /**
- * A firewall that flushes all rules also takes podman's, and podman does not notice. Its containers then run on, but nobody reaches their
- * ports, and they reach no other node. podman-network-reload(1) is the remedy.
+ * A firewall that flushes all rules, or one table, also takes podman's, and podman does not notice. Its containers then run on, but nobody
+ * reaches their ports, and they reach no other node. podman-network-reload(1) is the remedy.
  */
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
@@ -15,6 +15,14 @@ interface Container {
   readonly task: Task;
   /** Of its first process. */
   readonly pid: number;
+}
+
+/** Each is empty if it cannot be read. */
+interface Listings {
+  /** The table nat of iptables, and the chain FORWARD of its table filter. */
+  readonly nat: string;
+  readonly forward: string;
+  readonly nftables: string;
 }
 
 /** A reload that keeps failing may still interrupt some containers, so it is tried only this often in a row. */
@@ -75,12 +83,22 @@ async function filterLacking(containers: readonly Container[]): Promise<readonly
 const isRunning = ({ pid }: Container): boolean => pid > 0 && isAlive(processOf(pid));
 
 /** A node has only one of netavark's two firewalls, and may lack the other's program. */
-async function readRules(): Promise<string> {
-  const listings = [runTool("iptables", ["-w", "5", "-t", "nat", "-S"]), runTool("nft", ["list table inet netavark"])];
-  return (await Promise.all(listings.map((listing) => listing.catch(() => "")))).join("\n");
+async function readRules(): Promise<Listings> {
+  const list = (program: string, ...words: readonly string[]): Promise<string> => runTool(program, words).catch(() => "");
+  const nat = await list("iptables", "-w", "5", "-t", "nat", "-S");
+  const forward = await list("iptables", "-w", "5", "-S", "FORWARD");
+  return { nat, forward, nftables: await list("nft", "list table inet netavark") };
 }
 
 /** A container that was started after the flush has brought back the common chains, but not the ports of the others. */
-function hasRules(rules: string, { ports }: Task): boolean {
-  return /netavark|CNI-/i.test(rules) && Object.values(ports).every((port) => new RegExp(`\\b${port}\\b`).test(rules));
+export function hasRules(listings: Listings, { ports }: Pick<Task, "ports">): boolean {
+  const { nat, nftables } = listings;
+  const hasPorts = Object.values(ports).every((port) => new RegExp(`\\b${port}\\b`).test(`${nat}\n${nftables}`));
+  return hasPorts && (nftables.includes("netavark") || hasIptablesJumps(listings));
+}
+
+/** Chains are no sign, because `iptables -F` keeps them. CNI may leave the chain FORWARD to firewalld, and netavark never does. */
+function hasIptablesJumps({ nat, forward }: Listings): boolean {
+  if (/-j CNI-/.test(nat)) return true;
+  return /-j NETAVARK/.test(nat) && /-j NETAVARK_FORWARD/.test(forward);
 }

@@ -74,3 +74,51 @@ it("all rules are read twice after a change of the interfaces, and otherwise at 
   for (let checks = 0; checks < 5; checks++) await rules.check();
   expect(host.saves).toBe(5);
 });
+
+/** Docker has a chain called DOCKER in both tables. */
+function openHostWithTables() {
+  const dataDir = mkdtempSync(join(tmpdir(), "aether-rules-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const [natJump = "", ...ofFilter] = common;
+  const [translation = "", admission = ""] = portOf("172.18.0.2");
+  const tables: Record<string, string[]> = { filter: [...ofFilter, admission], nat: [natJump, translation] };
+  const load = (input: string): void => {
+    let table: string[] = [];
+    for (const line of input.split("\n")) {
+      if (line.startsWith("*")) table = tables[line.slice(1)]!;
+      if (line.startsWith("-A ")) table.push(line);
+    }
+  };
+  const rules = new DockerRules(dataDir, {
+    identifyDaemon: () => "first",
+    listInterfaces: () => ["docker0"],
+    listContainers: async () => [containerAt("own", "aether", "172.18.0.2")],
+    async run(program, words, options) {
+      if (program === "iptables") return tables[words[words.indexOf("-t") + 1]!]!.join("\n");
+      if (program === "iptables-restore" && !words.includes("--test")) load(String(options?.input));
+      return Object.entries(tables)
+        .flatMap(([name, lines]) => [`*${name}`, ...lines, "COMMIT"])
+        .join("\n");
+    },
+  });
+  return { tables, rules };
+}
+
+it.each(["filter", "nat"])("a flush of only the table %s is repaired, and no rule is doubled", async (name) => {
+  const { tables, rules } = openHostWithTables();
+  const before = structuredClone(tables);
+  await rules.check();
+  tables[name] = [];
+  await rules.check();
+  await rules.check();
+  expect(tables).toEqual(before);
+});
+
+it("the repair of one table brings back no rule that was deleted from the other", async () => {
+  const { tables, rules } = openHostWithTables();
+  await rules.check();
+  const edited = tables["filter"]!.filter((line) => !line.includes("DOCKER-USER"));
+  Object.assign(tables, { filter: [...edited], nat: [] });
+  await rules.check();
+  expect([tables["filter"], tables["nat"]?.length]).toEqual([edited, 2]);
+});

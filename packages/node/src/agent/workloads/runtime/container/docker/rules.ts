@@ -1,6 +1,6 @@
 /**
- * A firewall that flushes all rules also takes Docker's, and Docker writes them only when it starts. Its containers then reach no other host,
- * and it can make no network and publish no port. So the agent keeps a copy of Docker's rules, and after a flush loads these again:
+ * A firewall that flushes all rules, or one table, also takes Docker's, and Docker writes them only when it starts. Its containers then reach
+ * no other host, and it can make no network and publish no port. So the agent keeps a copy of Docker's rules, and after a flush loads these again:
  * - the common chains, with DOCKER-USER, which may guard ports;
  * - the rules of the bridges that still exist, since they also keep networks apart;
  * - the ports of Aether's own containers that still have the same address.
@@ -67,13 +67,14 @@ export class DockerRules {
     this.#host = host;
   }
 
-  /** Call it every few seconds. It usually lists one short chain, because a host may have many thousands of rules. */
+  /** Call it every few seconds. It usually lists two short chains, because a host may have many thousands of rules. */
   async check(): Promise<void> {
     const daemon = this.#host.identifyDaemon();
     if (daemon === undefined) return;
-    if (natJump.test(await this.#listChain("nat", "PREROUTING"))) return this.#copyIfDue(daemon);
+    const hasNat = natJump.test(await this.#listChain("nat", "PREROUTING"));
+    if (hasNat && filterJump.test(await this.#listChain("filter", "FORWARD"))) return this.#copyIfDue(daemon);
     const copy = parseJson(textIn(this.#file)) as Copy | undefined;
-    if (copy?.daemon === daemon && !filterJump.test(await this.#listChain("filter", "FORWARD"))) await this.#restore(copy);
+    if (copy?.daemon === daemon) await this.#restore(copy);
   }
 
   async #copyIfDue(daemon: string): Promise<void> {
@@ -98,12 +99,10 @@ export class DockerRules {
     const ownersNow = await this.#readOwners();
     const addresses = Object.keys(owners).filter((address) => owners[address] === ownersNow[address]);
     const interfaces = this.#host.listInterfaces();
-    const present = await this.#readRules();
-    // The firewall may have filled a chain such as DOCKER-USER again, and to declare a chain empties it.
-    const presentChains = new Set(present.flatMap((line) => /^-A (DOCKER\S*)/.exec(line)?.[1] ?? []));
-    const isPresent = (line: string): boolean =>
-      presentChains.has(ofOwnChain.exec(line)?.[1] ?? "") || (ofCommonChain.test(line) && present.includes(line));
-    const input = `${lines.filter((line) => isStillWanted(line, addresses, interfaces) && !isPresent(line)).join("\n")}\n`;
+    const wanted = splitTables(lines.filter((line) => isStillWanted(line, addresses, interfaces)));
+    const present = splitTables(await this.#readRules());
+    const missing = [...wanted].flatMap(([table, rules]) => listMissing(rules, present.get(table) ?? []));
+    const input = `${missing.join("\n")}\n`;
     // Tables are loaded one by one. If DOCKER-USER leads to a chain that is gone, the ports that it guards must stay closed.
     await this.#host.run("iptables-restore", ["--noflush", "--wait", "5", "--test"], { input });
     await this.#host.run("iptables-restore", ["--noflush", "--wait", "5"], { input });
@@ -125,6 +124,26 @@ export class DockerRules {
         if (isOwnNetwork(network)) owners[IPAddress] = Id;
     return owners;
   }
+}
+
+/** By each table's first line, such as `*nat`. Both main tables have a chain called DOCKER, so they are compared one by one. */
+function splitTables(lines: readonly string[]): ReadonlyMap<string, readonly string[]> {
+  let table = "";
+  return Map.groupBy(lines, (line) => {
+    if (line.startsWith("*")) table = line;
+    return table;
+  });
+}
+
+/** The lines to load into one table. */
+function listMissing(wanted: readonly string[], present: readonly string[]): readonly string[] {
+  // A table with its jump was not flushed. What it lacks was deleted on purpose.
+  if (present.some((line) => natJump.test(line) || filterJump.test(line))) return [];
+  // The firewall may have filled a chain such as DOCKER-USER again, and to declare a chain empties it.
+  const presentChains = new Set(present.flatMap((line) => /^-A (DOCKER\S*)/.exec(line)?.[1] ?? []));
+  const isPresent = (line: string): boolean =>
+    presentChains.has(ofOwnChain.exec(line)?.[1] ?? "") || (ofCommonChain.test(line) && present.includes(line));
+  return wanted.filter((line) => !isPresent(line));
 }
 
 /** `addresses`: of the containers whose rules come back. */
