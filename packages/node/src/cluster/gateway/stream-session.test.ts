@@ -105,6 +105,23 @@ describe("a command stream", () => {
     expect(t.sent).toHaveLength(1);
   });
 
+  it("sends a forwarded client's last answer at once, although another client's burst shares the stream", async () => {
+    const t = arrange(member);
+    const forward = (seq: number, name: string) => [
+      seq,
+      { type: "SetSetting", id: "a", value: seq },
+      null,
+      { ...operator, name },
+    ];
+    t.send(forward(1, "burst"), forward(2, "other"), forward(3, "burst"));
+    await settled();
+    t.sent.length = 0;
+    t.held[0]?.done(ok(8));
+    expect(t.sent).toEqual([]);
+    t.held[1]?.done(ok(9));
+    expect(t.sent.map((frames) => frames.length)).toEqual([2]);
+  });
+
   it("does not hide a broken invariant of the store", () => {
     expect(() => arrange().send([1, { type: "SetSetting", id: "broken", value: 1 }])).toThrow(Broken);
   });

@@ -92,13 +92,14 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     out.push(frame);
   };
   const refuse = (seq: number, r: Rejection): void => send([seq, frameKinds.refused, r.reason, r.message, r.hint]);
-  const settled = (seq: number, a: Answer): void => {
+  const settled: Settled = (seq, a, isCallersLast) => {
     inFlight--;
     if (!a.ok) return refuse(seq, a.rejection);
     const frame = [seq, frameKinds.done, a.index, a.version, a.changed, a.replayed] as const;
     send(a.answer === undefined ? frame : [...frame, a.answer]);
-    // No other answer can join the last one. It leaves before the store tells views and controllers of the change.
-    if (inFlight === 0) flush();
+    // A caller's last answer leaves before the store tells views and controllers of the change, which takes long after a burst.
+    // A follower's stream has many callers, and is never idle while one of them is busy.
+    if (isCallersLast) flush();
   };
   const submitInTurn = commandSubmitter(socket, caller, d, settled);
   const answerReads = readAnswerer(d.store, (frame) => {
@@ -117,7 +118,7 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
       // Frames beyond the limit are taken out of `frames` and refused.
       for (const { seq } of frames.splice(streamInFlightMax - inFlight)) refuse(seq, tooMany());
       inFlight += frames.length;
-      for (const frame of frames) if (frame.body.type !== "get") submitInTurn(frame);
+      submitInTurn(frames.filter(({ body }) => body.type !== "get"));
       const reads = frames.filter(({ body }) => body.type === "get");
       // All reads of a message share one barrier.
       if (reads.length > 0) void d.gateway.barrier(readDeadlineMs).then((at) => answerReads(reads, at));
@@ -132,8 +133,11 @@ interface ParsedFrame {
   readonly actor: unknown;
 }
 
+/** `isCallersLast`: the command's caller has no other unanswered command on this stream. */
+type Settled = (seq: number, answer: Answer, isCallersLast: boolean) => void;
+
 /** A command is parsed only when its turn has come, because parsing is much of its cost. */
-function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps, settled: (seq: number, answer: Answer) => void) {
+function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps, settled: Settled) {
   const turns = d.gateway.turns ?? new CallerTurns(systemClock, () => ({ state: "leader", term: 0, leader: 0 }));
   const direct: Caller = { key: `streams of ${clientOf(caller)}`, usesReserve: isClusterItself(caller) };
   /** All that a follower forwards for itself and its agents is one caller, so that it keeps its order. */
@@ -149,11 +153,20 @@ function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps,
     if (submission.reason === "forbidden") d.onDenied(`stream: ${submission.message}`, caller);
     done({ ok: false, rejection: submission, leader: 0 });
   };
-  return (frame: ParsedFrame): void =>
-    turns.add(callerOf(frame), (release) => {
+  /** By the caller's key. */
+  const unanswered = new Map<string, number>();
+  const count = ({ key }: Caller, change: number): number => {
+    const total = (unanswered.get(key) ?? 0) + change;
+    if (total === 0) unanswered.delete(key);
+    else unanswered.set(key, total);
+    return total;
+  };
+  const enqueue = (frame: ParsedFrame, from: Caller): void =>
+    turns.add(from, (release) => {
       const done = (answer: Answer): void => {
         release();
-        settled(frame.seq, answer);
+        const remaining = count(from, -1);
+        settled(frame.seq, answer, remaining === 0);
       };
       try {
         submit(frame, done);
@@ -166,6 +179,12 @@ function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps,
         done({ ok: false, rejection: ruleFailed(frame.body, d.node), leader: 0 });
       }
     });
+  return (frames: readonly ParsedFrame[]): void => {
+    const commands = frames.map((frame) => ({ frame, from: callerOf(frame) }));
+    // All are counted first, so that commands which are answered at once still share one message.
+    for (const { from } of commands) count(from, 1);
+    for (const { frame, from } of commands) enqueue(frame, from);
+  };
 }
 
 /** Released clients and followers know this reason, and do not send the command again. */
