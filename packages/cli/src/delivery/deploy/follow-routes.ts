@@ -5,6 +5,7 @@ import { isForward } from "@aether/core/internal/delivery/deployment/transitions
 import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
 import { describeRouteLag } from "@aether/core/internal/delivery/routing/route-lag";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import { warnOfFindings } from "../../base/context/findings.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -97,9 +98,11 @@ export async function warnOfClosedRoutes(
 ): Promise<void> {
   if (call.switched("detach")) return;
   await sleep(passwordsMs);
+  const isPlanned = (id: string | undefined): boolean => plan.services.some(({ name }) => name === id);
   for (const { id, rule, why, command } of (await orNull(readOutages(connection.api))) ?? [])
-    if (rule === "route-closed" && plan.services.some(({ name }) => name === id))
+    if (rule === "route-closed" && isPlanned(id))
       shell.err(`warning: ${printable(why)}; give it lines USER:PASSWORD: ${printable(command)}\n`);
+  await warnOfFindings(connection.api, shell, ({ rule, thing }) => rule === "hash-as-password" && isPlanned(thing?.id));
 }
 
 /** For a caller that does not know the routes of what it has changed. */

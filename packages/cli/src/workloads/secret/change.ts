@@ -11,6 +11,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
 import { withSecrets } from "./connection.ts";
+import { listPasswordWarnings } from "./route-passwords.ts";
 import { loginName, parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
@@ -32,6 +33,7 @@ export const set: Run = async (call, shell) => {
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
       shell.err(`warning: the data in ${some(heldBy)} may hold the earlier value; change it there too\n`);
+    for (const warning of await listPasswordWarnings(api, name, value.toString())) shell.err(`warning: ${warning}\n`);
     return exit.done;
   });
 };

@@ -24,6 +24,17 @@ const supportedHashes = [
   /^\{SHA\}[+/A-Za-z0-9]{27}=$/,
   /^\{SSHA\}[+/A-Za-z0-9]{28,128}={0,2}$/,
 ];
+/** A password may have one of these forms by chance, and 0.7.0 has accepted them. So they stay passwords, and get a warning. */
+const likelyHashes = [
+  // DES crypt, of htpasswd -d. Its last character holds only four bits.
+  /^[./A-Za-z0-9]{12}[.26AEIMQUYcgkosw](?::|$)/,
+  // LDAP's schemes.
+  /^\{[A-Za-z][\w-]+\}\S{13}/,
+  // The schemes of crypt(3), also with each $ twice.
+  /^\$\$?[\w,=-]+\$\S{20}/,
+  // The realm and the digest of htdigest.
+  /^[^:]+:[\da-f]{32}$/,
+];
 
 /** `token`: the Base64 after "Basic" in the header Authorization. */
 export const digestOfToken = (token: string, salt: string): string =>
@@ -40,7 +51,7 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
       hashes.push(hashed);
       continue;
     }
-    const password = /^[^:]+:(.+)$/.exec(line)?.[1];
+    const password = passwordOf(line);
     if (password === undefined) return { fault: `line ${at + 1} is not USER:PASSWORD, and has no hash that can be checked` };
     // Taken as it is, the hash would be the password.
     if (passwordHash.test(password))
@@ -52,6 +63,17 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
   if (users > usersMax) return { fault: `it has more than ${usersMax} users` };
   return { salt, digests, ...(hashes.length > 0 && { hashes }) };
 }
+
+/** The numbers of the lines that `parseCredentials` takes for plain passwords, although they look like hashes. */
+export function listPlainHashes(text: string): readonly number[] {
+  return text.split(/\r?\n/).flatMap((line, at) => {
+    if (line.startsWith("#") || parseHashedUser(line) !== undefined) return [];
+    const password = passwordOf(line)?.trim() ?? "";
+    return likelyHashes.some((pattern) => pattern.test(password)) ? at + 1 : [];
+  });
+}
+
+const passwordOf = (line: string): string | undefined => /^[^:]+:(.+)$/.exec(line)?.[1];
 
 /** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash that can be checked. */
 function parseHashedUser(line: string): HashedUser | undefined {
