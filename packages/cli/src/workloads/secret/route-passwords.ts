@@ -4,8 +4,10 @@ import { passwordSecretOf } from "@aether/core/internal/delivery/routing/guards"
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { listPlainHashes, parseCredentials } from "@aether/node/internal/agent/delivery/ingress/passwords";
 import type { Api } from "../../base/context/api.ts";
+import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { Failure } from "../../base/terminal/failure.ts";
-import { readServices } from "../../delivery/deploy/targets.ts";
+
+const servicesRoute = listRoute("applications", "list", "services", ({ name }) => name);
 
 /** No warning quotes the secret. */
 export async function listPasswordWarnings(api: Api, path: string, text: string): Promise<readonly string[]> {
@@ -25,7 +27,8 @@ function findProblem(path: string, text: string): string | undefined {
 
 async function listUsers(api: Api, path: string): Promise<readonly string[]> {
   try {
-    const users = (await readServices(api)).filter(({ routes, tenant }) =>
+    const { items } = await allItems(api, servicesRoute, {});
+    const users = items.filter(({ routes, tenant }) =>
       routes.flatMap((route) => passwordSecretOf(route) ?? []).some((secret) => inTenant(secret, tenant) === path),
     );
     return users.map(({ name, fullName = name }) => fullName);

@@ -11,9 +11,11 @@
 import { changedProfile, labelsMax } from "../../kernel/labels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Command, type Decide, type DecideContext, type Decision } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { forgetLeftovers } from "../../storage/volume/leftovers.ts";
+import { VolumeLeftoversReported } from "../../storage/volume/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { isAdmin, notAdmin } from "../cluster/access.ts";
 import { DrainNode } from "../member/commands.ts";
 import { decideDrain as decideMemberDrain } from "../member/decide.ts";
@@ -210,6 +212,12 @@ function decideExpire(world: World, { id }: typeof commands.ExpireAgent.Type, co
   if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
   if (row.left) return { events: [...forgetLeftovers(world, id), events.AgentForgotten.of(id, {})] };
   return { events: [events.AgentLeft.of(id, { confirmed: false })] };
+}
+
+/** No node is left to report that this data is gone. */
+function forgetLeftovers(world: World, node: string): readonly DomainEvent[] {
+  const listed = world.by(volumes, "view", node).filter(({ row }) => row.leftovers.some((each) => each.node === node));
+  return listed.map(({ id }) => VolumeLeftoversReported.of(id, { node, folders: [] }));
 }
 
 /** Records the contact of many agents at once. A name that does not fit is skipped, and never refuses the command. */

@@ -3,21 +3,12 @@
  * the host may join again, and sets its old data aside only if it finds the volume in its view.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumeLeftoversReported } from "./events.ts";
 import type { VolumeRow } from "./row.ts";
-import { volumes } from "./state.ts";
 
 /** Those on the cluster's present nodes. Nothing can bring back or delete the others. */
 export function listLeftovers(world: World, { leftovers }: VolumeRow): VolumeRow["leftovers"] {
   // A scope does not see the nodes.
   const wholeWorld = world.confinement?.whole ?? world;
   return leftovers.filter(({ node }) => wholeWorld.get(agents, node)?.row.left === false);
-}
-
-/** For the entry that removes the node's row. */
-export function forgetLeftovers(world: World, node: string): readonly DomainEvent[] {
-  const listed = world.by(volumes, "view", node).filter(({ row }) => row.leftovers.some((each) => each.node === node));
-  return listed.map(({ id }) => VolumeLeftoversReported.of(id, { node, folders: [] }));
 }
