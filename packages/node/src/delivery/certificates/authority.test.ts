@@ -9,6 +9,7 @@ import { acmeId, RecordCertificate, SetAcmeServer, SyncCertificate } from "@aeth
 import { certificates } from "@aether/core/internal/delivery/certificate/state";
 import { renewalAt } from "@aether/core/internal/delivery/certificate/renewal";
 import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
+import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { clusterId, memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { routingOf } from "../../agent/delivery/ingress/testing/instance.ts";
 import { deriveCa, deriveCaKey } from "../../base/pki/cluster-ca.ts";
@@ -27,8 +28,11 @@ const request =
   "-addext 2.5.29.35=DER:3016801469885B6B87464041E1B37B847BA0AE2CDE01C8D4";
 const pem = execFileSync("openssl", request.split(" "), { stdio: "pipe" });
 
-/** The host has a certificate of 90 days from day 0. The server refuses every order: one that replaces with 409, any other with 429. */
-async function start() {
+/**
+ * The host has a certificate of 90 days from day 0. The server refuses every order: one that replaces with 409, any other with 429.
+ * A rebuilt cluster has only the certificate's secret.
+ */
+async function start({ isRebuilt = false } = {}) {
   const { certificate: cert, key: serverKey } = await ca.issue({
     clusterId,
     role: "member",
@@ -36,7 +40,7 @@ async function start() {
     hosts: ["127.0.0.1"],
     days: 1,
   });
-  const seen = { asked: [] as string[], orders: [] as unknown[], windowDay: 59, retryAfter: "7200" };
+  const seen = { asked: [] as string[], orders: [] as unknown[], windowDay: 59, retryAfter: "7200", isIssuer: true };
   const server = createServer({ cert, key: serverKey }, (incoming, response) => {
     void text(incoming).then((body) => {
       const { url = "" } = incoming;
@@ -52,6 +56,7 @@ async function start() {
           .end('{"detail": "not now"}');
       }
       if (url.startsWith("/info/")) seen.asked.push(url);
+      if (url.startsWith("/info/") && !seen.isIssuer) return response.writeHead(404).end("{}");
       const first = new Date(seen.windowDay * dayMs);
       const last = new Date((seen.windowDay + 1) * dayMs);
       const links = {
@@ -71,10 +76,9 @@ async function start() {
   bench.try(SetRouting.of("shop", { routing: routingOf([], { routes: [{ host, path: "/", tls: "acme" }] }) }));
   bench.try(SyncCertificate.of(host, {}), leader);
   const issued = { issuer: `${base}/directory`, notBefore: 0, notAfter: 90 * dayMs };
-  bench.try(
-    RecordCertificate.of(host, { ...issued, source: "acme", sealed: seal(key, `entrances/issued/${host}`, pem) }),
-    leader,
-  );
+  const sealed = seal(key, `entrances/issued/${host}`, pem);
+  if (isRebuilt) bench.try(SetSecret.of(`entrances/issued/${host}`, { sealed }));
+  else bench.try(RecordCertificate.of(host, { ...issued, source: "acme", sealed }), leader);
   let wakes = 0;
   const issuer = certificateIssuer({ keyring: async () => [key], authority: async () => ca, askAgents: async () => [] }).start({
     world: bench.world,
@@ -101,7 +105,7 @@ async function start() {
     const row = bench.world.get(certificates, host)?.row ?? expect.unreachable();
     return renewalAt({ ...row, issued: null }, issued.issuer) - (row.failure?.at ?? NaN);
   };
-  return { seen, reconcile, workAt, pauseMs };
+  return { seen, reconcile, workAt, pauseMs, issued: () => bench.world.get(certificates, host)?.row.issued };
 }
 
 it(
@@ -118,6 +122,21 @@ it(
     expect([seen.orders, pauseMs()]).toEqual([[certificateId, undefined], 2 * hourMs]);
   },
 );
+
+it("a rebuilt cluster goes on with the certificate of its backup, and orders none", { timeout: 60_000 }, async () => {
+  const { seen, workAt, issued } = await start({ isRebuilt: true });
+  await workAt(1);
+  expect(seen.orders).toEqual([]);
+  expect(issued()?.issuer).toMatch(/\/directory$/);
+});
+
+it("it orders one if that of the backup is from another authority, or has expired", { timeout: 60_000 }, async () => {
+  const foreign = await start({ isRebuilt: true });
+  foreign.seen.isIssuer = false;
+  const expired = await start({ isRebuilt: true });
+  await Promise.all([foreign.workAt(1), expired.workAt(Date.now() / dayMs + 60)]);
+  for (const { seen, issued } of [foreign, expired]) expect([seen.orders, issued()]).toEqual([[undefined], null]);
+});
 
 it("obeys a Retry-After that is a date, for a week at most", { timeout: 60_000 }, async () => {
   const { seen, workAt, pauseMs } = await start();

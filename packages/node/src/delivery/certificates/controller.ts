@@ -24,7 +24,7 @@ import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { normalPem } from "../../agent/delivery/ingress/pem.ts";
+import { inspectPem, normalPem } from "../../agent/delivery/ingress/pem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import type { Keyring } from "../../workloads/secrets/keyring.ts";
@@ -103,7 +103,8 @@ class Issuer implements Reconciler {
       const waitMs = Math.min(renewAt, askAt) - now;
       if (waitMs > 0) wakeIn(Math.min(waitMs, pollMs));
       if (waitMs > 0 || this.#running.size >= atOnce) continue;
-      const work = renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source]) : this.#askAdvice(host, row, now);
+      const work =
+        renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source], now) : this.#askAdvice(host, row, now);
       this.#track(host, work);
     }
     return [];
@@ -163,8 +164,9 @@ class Issuer implements Reconciler {
   /** Obtains one certificate, and records either it or the failure. */
   async #attempt(
     host: string,
-    { source, secret, issued, tenant }: CertificateRow & { readonly source: "cluster" | "acme" },
+    { source, secret, issued, tenant, isOrdered }: CertificateRow & { readonly source: "cluster" | "acme" },
     issuer: string,
+    now: number,
   ): Promise<void> {
     const choice = chooseChallenge(this.#context.world, host, tenant);
     const limitMs = orderMs + (choice.kind === "dns" ? choice.zone.propagationMs : 0);
@@ -172,9 +174,11 @@ class Issuer implements Reconciler {
     try {
       if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
       const replaces = source === "acme" && issued?.issuer === issuer ? await this.#certificateId(secret) : undefined;
-      const pem = normalPem(
-        source === "acme" ? await this.#fromAcme(host, choice, replaces, signal) : await this.#fromCluster(host),
-      );
+      // A tenant that may not order a certificate for the host gets none from a backup either.
+      const mayReuse = source === "acme" && issued === null && !isOrdered && choice.kind !== "none";
+      const restored = mayReuse ? await this.#findRestored(host, secret, now, signal) : undefined;
+      const obtain = () => (source === "acme" ? this.#fromAcme(host, choice, replaces, signal) : this.#fromCluster(host));
+      const pem = normalPem(restored ?? (await obtain()));
       if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
       const notBefore = Date.parse(pem.leaf.validFrom);
       const notAfter = Date.parse(pem.leaf.validTo);
@@ -186,6 +190,24 @@ class Issuer implements Reconciler {
       await this.#context.submit(FailCertificate.of(host, { issuer, message, ...(retryAfterMs > 0 && { retryAfterMs }) }));
     }
     await sleep(restMs, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
+  }
+
+  /**
+   * The certificate that a backup has brought, if it can go on serving. An order would count against the server's rate limits, and fails
+   * until the host's DNS points at the new entrances. A backup does not name the issuer, which may have been a staging server, so the
+   * present server must know the certificate.
+   */
+  async #findRestored(host: string, secret: string, now: number, signal: AbortSignal): Promise<string | undefined> {
+    const server = this.#context.world.get(acmeServers, acmeId)?.row;
+    const pem = await this.#readSecret(secret);
+    if (server === undefined || pem === undefined) return undefined;
+    const inspection = inspectPem(pem, host);
+    if (inspection.kind !== "read" || !inspection.coversHost || inspection.notAfter <= now) return undefined;
+    const id = await this.#certificateId(secret);
+    if (id === undefined) return undefined;
+    const { fetchRenewalTime } = await import("./renewal-advice.ts");
+    const renewAt = await fetchRenewalTime(server, id, signal).catch(() => undefined);
+    return renewAt === undefined ? undefined : pem;
   }
 
   async #fromCluster(host: string): Promise<string> {
