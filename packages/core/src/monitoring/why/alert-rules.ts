@@ -2,6 +2,7 @@
  * From a finding to its cause. Each takes only the rules that can have raised it: a drain does not explain a hot CPU. One without rules of
  * its own gets the general rule.
  */
+import { backups } from "../../cluster/backup-job/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { certificates } from "../../delivery/certificate/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
@@ -19,7 +20,7 @@ import { findingsOf } from "../finding/list.ts";
 import type { FindingShown } from "../finding/shapes.ts";
 import { maySeeThing } from "../finding/visibility.ts";
 import { alertRuleTable } from "../alert-rule/rules.ts";
-import { because, firstOf, isMild, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
+import { because, fault, firstOf, isMild, link, unknown, type Explanation, type Inquiry, type Rule } from "./chain.ts";
 import { explainSecretChange, listSecretChanges } from "./needs.ts";
 import { findCause } from "./suspects.ts";
 import { absenceRules, explainNetwork, explainNode, fullDisk, silent, warned } from "./node-rules.ts";
@@ -62,6 +63,13 @@ export const explainCommit: Rule<string> = (id, inquiry) => {
 
 const ofNetwork: Rule<string> = (node, inquiry) => explainNetwork(node, inquiry);
 
+/** A drill runs in another cluster, so no change in this one's log explains its result. */
+const failedDrill: Rule<string> = (cluster, { world }) => {
+  const drill = world.get(backups, cluster)?.row.drill;
+  if (drill == null || drill.sound) return undefined;
+  return fault(link(`${backups.name}/${cluster}`, `the drill of commit ${drill.commit.slice(0, 10)} found: ${drill.why}`, drill));
+};
+
 /** By the name of the condition or the built-in rule. */
 export const causes: Readonly<Record<string, Rule<string>>> = {
   "workload-failing": ofWorkload,
@@ -101,6 +109,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
   "volume-backup-failing": ofVolume(failedJob),
+  "drill-failed": failedDrill,
   "git-source-failing": ofSource,
   "git-source-waiting": ofSource,
   "operation-stopped": stoppedOperation,

@@ -1,5 +1,7 @@
 /** `aether why` for applications, routes and alerts, over the real controllers of deployments. */
 import { AgentLabelled } from "@aether/core/internal/cluster/agent/events";
+import { BackupDrillRecorded } from "@aether/core/internal/cluster/backup-job/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { CertificateInspected, CertificateWanted } from "@aether/core/internal/delivery/certificate/events";
 import { EntranceReported } from "@aether/core/internal/delivery/ingress/events";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
@@ -313,6 +315,17 @@ describe("an alert", () => {
       "to see it: aether node top a1",
       "node a1 was drained, by ops",
     ]);
+  });
+
+  it("of a failed drill ends in what the drill has found", async () => {
+    const site = await serving();
+    const name = theCluster(site.world)?.id ?? "";
+    const found = { commit: "c25c984435".repeat(4), sound: false, things: 9, tookMs: 1, by: "ops" };
+    site.apply([BackupDrillRecorded.of(name, { ...found, why: "secret a is missing" })]);
+    raise(site, `drill-failed:${name}`, "backup");
+    expect(await site.chain("drill-failed")).toMatch(
+      /\nbecause the drill of commit c25c984435 found: secret a is missing\n\(fault\)/,
+    );
   });
 
   it("has rules only under names that exist", () => {
