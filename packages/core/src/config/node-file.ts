@@ -48,6 +48,10 @@ const ProvisioningSettings = Schema.Struct({
   providerEnv: orDefault(Schema.NullOr(SecretFile), null),
 });
 
+/** What the throw-away cluster of a backup's drill tests: that the desired state comes back, or that the volumes do. */
+export const DrillStage = Schema.Literals(["state", "volumes"]);
+export type DrillStage = typeof DrillStage.Type;
+
 export const NodeFile = Schema.Struct({
   cluster: Schema.Struct({ id: ClusterId, name: ClusterName }),
   /** `member`: the number that this node was given at first. If its data folder has been replaced since, it runs under another number. */
@@ -67,6 +71,8 @@ export const NodeFile = Schema.Struct({
   history: orDefault(Schema.Struct({ keep: ranged(keepRange, keepDefault) }), {}),
   backup: orDefault(Backup, {}),
   fleet: orDefault(Schema.NullOr(ProvisioningSettings), null),
+  /** Only in the throw-away cluster of a drill, whose member leaves controllers out. */
+  drill: Schema.optionalKey(DrillStage),
 });
 export type NodeFile = typeof NodeFile.Type;
 

@@ -5,7 +5,7 @@ import { handOver, handOverMs } from "../cluster/controllers/leader-handover.ts"
 import type { RunningMember } from "../cluster/member/member.ts";
 import type { MemberBase, Module } from "../cluster/module-contract.ts";
 import type { PeerTransport } from "../cluster/transport/peer-transport.ts";
-import { startControllers } from "../controllers.ts";
+import { startControllers, startPassiveControllers } from "../controllers.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { findLeader, ownStatus } from "./own-status.ts";
 import { modules, type ModuleServices } from "../modules.ts";
@@ -46,7 +46,9 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   });
   const own = started.flatMap(({ controllers = [] }) => controllers);
   const onSweepFoundWork = (): void => void (services.metrics.sweepsWithWork += 1);
-  const runner = startControllers({ ...services, registry, clock: d.clock, onSweepFoundWork }, (shared) => [...shared, ...own]);
+  const ports = { ...services, registry, clock: d.clock, onSweepFoundWork };
+  const isPassive = d.configuration.drill === "state";
+  const runner = isPassive ? startPassiveControllers(ports) : startControllers(ports, (shared) => [...shared, ...own]);
 
   let stopped: Promise<void> | undefined;
   /** Leadership goes first and the member last, with the modules between them. */

@@ -56,13 +56,17 @@ export const workloadsModule = defineModule({
       },
     });
     s.onRound((statuses) => secrets.loginTurns.heard(statuses));
+    const outsideChecks = [
+      pinnedImageController({ hasImage: (image, tenant) => hasImage(secrets, image, tenant), now: () => s.timers.now() }),
+      versionCheckController({ versionOf: secrets.versionOf, now: () => s.timers.now() }),
+    ];
     return {
       gives: { artifacts, access },
       controllers: [
         ...artifactControllers(artifacts),
         resealController(secrets.keyring),
-        pinnedImageController({ hasImage: (image, tenant) => hasImage(secrets, image, tenant), now: () => s.timers.now() }),
-        versionCheckController({ versionOf: secrets.versionOf, now: () => s.timers.now() }),
+        // A drill's cluster has the real credentials for registries and secret stores, and its restore needs neither check.
+        ...(d.configuration.drill === undefined ? outsideChecks : []),
       ],
       agentEndpoints: {
         serveArtifact: artifactsForAgents(artifacts, cluster.id),

@@ -2,6 +2,7 @@
  * What a bootstrap has decided, written down before it acts on it: an interrupted run goes on from here with the same
  * identity. It stays as the operator's record of the cluster, and scale, start and destroy keep it true.
  */
+import type { DrillStage } from "@aether/core/internal/config/node-file";
 import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
@@ -110,6 +111,8 @@ export interface FromBackup {
   readonly restored: { readonly index: number; readonly things: number } | null;
   /** The volumes that may have got their first data after the backup, and wait until a node has read their repository. */
   readonly laterVolumes?: readonly string[];
+  /** Only in the throw-away cluster of a drill. */
+  readonly drill?: DrillStage;
   /** What the restore has not brought back, for the run that finishes the cluster. */
   readonly notBack?: readonly { readonly what: string; readonly command: string }[];
 }

@@ -106,6 +106,7 @@ function nodeFile(journal: Journal, clusterId: string, node: JournalNode, folder
     raft,
     history,
     backup: backup && { ...withoutUnsetKeys(backup), remoteToken: backup.remoteToken ? `file:${folder.backupToken}` : null },
+    drill: journal.fromBackup?.drill,
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * The throw-away cluster of a drill: one member in a folder of its own below the system's temporary one, made from a backup as any
  * cluster is, backed up in turn, and removed. Nothing of the operator's own clusters and contexts is touched.
+ * The member runs no controller that acts on the restored state, so every difference is the restore's.
  */
 import { existsSync } from "node:fs";
 import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
@@ -62,6 +63,7 @@ const name = "drill";
 const volumesHome = "data";
 const prefix = "aether-drill-";
 const namesShown = 5;
+const volumesSkipped = "the volumes were not tested, because their restore needs that state";
 const settleMs = 5_000;
 const toml = `[cluster]
 name = "${name}"
@@ -130,7 +132,7 @@ export class DrillCluster {
       await writeFile(file, toml);
       const from: BackupPlace = { repository: reader.repository.dir, commit };
       await bootstrapCluster(
-        { file, from, waitMs: this.waitMs, rollback: false, withArtifacts: false, isDrill: true },
+        { file, from, waitMs: this.waitMs, rollback: false, withArtifacts: false, drill: "state" },
         this.shell,
         this.steps,
       );
@@ -141,7 +143,8 @@ export class DrillCluster {
         clusterId,
         ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)),
       };
-      if (!state.sound || !("recovery" in source)) return state;
+      if (!("recovery" in source)) return state;
+      if (!state.sound) return { ...state, why: `${state.why}; ${volumesSkipped}` };
 
       const shell = { ...this.shell, home: join(this.folder, volumesHome) };
       shell.err("restoring the volumes\n");
@@ -252,12 +255,16 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
 
 /** Compares the backup's desired state with the one that the throw-away cluster has backed up again. Exported for its test. */
 export function compare(backedUp: ReadonlyMap<string, string>, again: ReadonlyMap<string, string>) {
-  // The new cluster notes by itself which secrets open backups, and a backup from before 0.8.0 has no such notes.
+  // A further record of a backup key loses nothing, and a backup may have been taken just before the controller wrote it.
   const restored = [...again.keys()].filter((thing) => !thing.startsWith(`${backupKeys.name} `));
   const names = new Set([...backedUp.keys(), ...restored]);
   const differing = [...names].filter((thing) => backedUp.get(thing) !== again.get(thing)).toSorted();
-  const shown = differing.slice(0, namesShown).join(", ");
-  const more = differing.length > namesShown ? `, … and ${differing.length - namesShown} more` : "";
-  const why = differing.length === 0 ? "" : `${counted(differing.length, "thing")} came back otherwise: ${shown}${more}`;
+  const describe = (thing: string): string => {
+    if (!again.has(thing)) return `${thing} is missing`;
+    return backedUp.has(thing) ? `${thing} has changed` : `${thing} was added`;
+  };
+  const shown = differing.slice(0, namesShown).map(describe).join(", ");
+  const more = differing.length > namesShown ? `, and so on: ${counted(differing.length, "thing")} differ` : "";
+  const why = differing.length === 0 ? "" : `after the restore, ${shown}${more}`;
   return { sound: differing.length === 0, things: names.size, why };
 }

@@ -76,7 +76,7 @@ export async function drillVolumes(
   const from = { repository: backup.repository, commit: backup.commit };
   const waitMs = call.duration("timeout") ?? null;
   await bootstrapCluster(
-    { file, from, waitMs, rollback: false, remote: remoteOf(recovery), isDrill: true, adapt: adaptForDrill },
+    { file, from, waitMs, rollback: false, remote: remoteOf(recovery), drill: "volumes", adapt: adaptForDrill },
     shell,
     steps,
   );

@@ -1,6 +1,8 @@
+import { once } from "node:events";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { lockPath } from "@aether/store/internal/log/folder";
 import { lockFolder } from "@aether/store/internal/log/level-db";
 import type { BackupsAnswer, BackupTaken } from "../../base/context/api.ts";
@@ -119,4 +121,50 @@ describe("a drill", () => {
     expect(results.every(({ sound }) => sound)).toBe(true);
     expect((await recorded())?.index).toBeGreaterThan(before);
   });
+});
+
+/** An ACME server that counts its connections, and ends each at once. */
+async function startAcmeServer() {
+  let connections = 0;
+  const server = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return { directory: `https://127.0.0.1:${(server.address() as AddressInfo).port}/directory`, connections: () => connections };
+}
+
+const application = `name = "notes"
+[deployment]
+healthy_for = "0s"
+[[services]]
+command = ${JSON.stringify([process.execPath, "-e", "http.createServer((_, answer) => answer.end()).listen(process.env.PORT)"])}
+memory = "128MiB"
+routes = [{ host = "notes.example.com", tls = "cluster", redirect_https = true }, { host = "shop.example.com", tls = "acme" }]
+`;
+
+it("a drill of routes with TLS issues no certificate, and does not call the ACME server", { timeout: 180_000 }, async () => {
+  const operator = new Operator("fleet", `${toml}\n[members]\nagents = true\nentrances = false\n`);
+  onTestFinished(() => operator.dispose(), 60_000);
+  const backedUpServer = await startAcmeServer();
+  const laterServer = await startAcmeServer();
+  const file = join(operator.folder, "notes.toml");
+  writeFileSync(file, application);
+  expectExit(await operator.bootstrap(), exit.done);
+  await operator.succeed("ingress", "tls", "acme", backedUpServer.directory, "--agree-terms");
+  await operator.succeed("deploy", file);
+  const listSecrets = async () => (await operator.succeed("secret", "list")).stdout;
+  await expect.poll(listSecrets, { timeout: 30_000 }).toMatch(/entrances\/acme-account.*entrances\/issued\/notes/s);
+  // A cluster whose backup has no account would open one.
+  await operator.succeed("secret", "remove", "entrances/acme-account", "--force", "--yes");
+  const { commit } = await operator.json<BackupTaken>("backup", "trigger");
+  // From here on, only the drill's cluster knows the first server.
+  await operator.succeed("ingress", "tls", "acme", laterServer.directory, "--agree-terms");
+  await expect.poll(laterServer.connections, { timeout: 60_000 }).toBeGreaterThan(0);
+  const connectionsBefore = backedUpServer.connections();
+
+  const done = await operator.run("backup", "drill", "--from-backup", commit);
+  expect.soft(done.stdout, done.stderr).toMatch(/ ok: /);
+  expect(backedUpServer.connections()).toBe(connectionsBefore);
 });

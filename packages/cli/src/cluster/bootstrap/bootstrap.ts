@@ -183,9 +183,9 @@ async function build(b: Bootstrap, { from, withArtifacts, ...options }: Asked): 
     const { node: leader } = await steps.run("elect a leader and reach quorum", () => awaitLeader(b, peers));
     await steps.run("initialise the store", () => initialiseStore(b, identity, peers));
     if (backup !== null) await steps.run("restore the backup", () => restoreAtLeader(b, identity, peers, { leader, backup }));
-    if (backup !== null && options.isDrill !== true) b.shell.err(await askForUnreadable(peers.api));
+    if (backup !== null && options.drill === undefined) b.shell.err(await askForUnreadable(peers.api));
     const ready = await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
-    if (options.isDrill !== true && options.isPolicyFromBackup !== true)
+    if (options.drill === undefined && options.isPolicyFromBackup !== true)
       await provideRepositorySecrets(peers.api, b.shell, b.plan.configuration);
     return ready;
   } finally {

@@ -7,6 +7,7 @@ import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-secti
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import type { DrillStage } from "@aether/core/internal/config/node-file";
 import { reject } from "@aether/core/internal/kernel/command";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { registry } from "@aether/core/internal/registry";
@@ -47,7 +48,7 @@ export type SourceBackup =
 
 export interface DrillOptions {
   /** The cluster only proves the backup: it runs nothing, so it needs no secret and takes the routes as they are. */
-  readonly isDrill?: boolean;
+  readonly drill?: DrillStage;
   /** The repository's credentials, if the cluster file does not name it as its remote. */
   readonly remote?: KnownRemote;
   /** For a drill: the things that its cluster gets in place of the backup's. */
@@ -62,8 +63,9 @@ export async function verifyBackup(
   b: Bootstrap,
   place: BackupPlace,
   withArtifacts = true,
-  { isDrill = false, remote, adapt = (all) => all }: DrillOptions = {},
+  { drill, remote, adapt = (all) => all }: DrillOptions = {},
 ): Promise<Did<SourceBackup>> {
+  const isDrill = drill !== undefined;
   const begun = b.steps.journal.fromBackup;
   if (begun !== undefined && begun.restored !== null) {
     return { result: null, detail: `already there: restored from commit ${shortCommit(begun.commit)}` };
@@ -92,7 +94,15 @@ export async function verifyBackup(
   const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held };
   const restoration = begun?.restoration ?? null;
   await b.steps.write({
-    fromBackup: { repository: place.repository, commit: opened.commit, index, restoration, restored: null, ...laterVolumes },
+    fromBackup: {
+      repository: place.repository,
+      commit: opened.commit,
+      index,
+      restoration,
+      restored: null,
+      ...laterVolumes,
+      ...(isDrill && { drill }),
+    },
   });
   const detail = `commit ${shortCommit(opened.commit)} of cluster ${cluster.name} at index ${index}: ${counted(files, "file")}, all intact`;
   return {
