@@ -146,7 +146,9 @@ export function unreachable({ where, signal }: { readonly where: string; readonl
   if (code === "ETIMEDOUT") return new Unreachable(`${where}: ${message}`, { cause });
   const what = message.includes(code) ? message : `${code}, ${message}`;
   if (!untrusted.test(code)) return new Unreachable(`${where} was not reached, or not to the end: ${what}`, { cause });
-  return new Untrusted(`no authority that is trusted here has signed the certificate of ${where}: ${what}`, { cause });
+  // Node appends advice on a flag of its own, which no user of Aether can pass.
+  const fault = what.replace(/;[^;]*--use-system-ca.*/, "");
+  return new Untrusted(`no authority that is trusted here has signed the certificate of ${where}: ${fault}`, { cause });
 }
 
 /** OpenSSL's words for a chain that ends at nobody known. */
