@@ -1,8 +1,10 @@
 /** How a cluster file differs from the running cluster, and when each difference takes effect, in words. */
+import { hash } from "node:crypto";
 import { compareConfigurations, type Change, type Difference } from "@aether/core/internal/config/changes";
 import { completeConfiguration, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
 import type { ClusterAnswer } from "../../base/context/api.ts";
+import { counted } from "../../base/terminal/counted.ts";
 import { renderTable } from "../../base/terminal/table.ts";
 
 type Compared = Pick<ClusterPlan, "configuration" | "references">;
@@ -25,8 +27,14 @@ export function changeText(change: Change, { now, wanted }: Pick<Difference, "wa
 
 export function valueText(value: Difference["now"]): string {
   if (value === null) return "-";
-  if (!Array.isArray(value)) return String(value);
+  if (!Array.isArray(value)) return abbreviateCertificates(String(value));
   return value.length === 0 ? "none" : value.join(", ");
+}
+
+/** PEM would fill a table with lines that nobody reads. The digest shows that two values differ. */
+function abbreviateCertificates(text: string): string {
+  const count = text.match(/-----BEGIN CERTIFICATE-----/g)?.length ?? 0;
+  return count === 0 ? text : `${counted(count, "certificate")} (${hash("sha256", text).slice(0, 8)})`;
 }
 
 /** Key by key, for people. */
