@@ -17,6 +17,14 @@ it("a plan names a change of the count", () => {
   expect(planLines(plan(1), true)[0]).toContain("with 1 instance\n");
 });
 
+it("a plan says why another tag is no release", () => {
+  const web = { name: "web", action: "amend", deployment: null, total: 1, totalBefore: 1, rollout: rolloutOf() } as const;
+  const lineOf = (...changes: string[]) =>
+    planLines({ services: [{ ...web, changes }], replaced: [], missing: [], warnings: [] }, false)[0];
+  expect(lineOf("imageTag", "version")).toContain("without a new release, because its image has the same digest as before;");
+  expect(lineOf("routes")).toContain("without a new release;");
+});
+
 it("scaling counts two releases apart", () => {
   const sides = [3, 1].map((ready, at) => ({ release: at + 1, ready }));
   expect(scaledText({ name: "api", total: 3, ready: 4, sides } as unknown as ServiceShown)).toBe(

@@ -64,8 +64,11 @@ function servicePlanText(service: ServicePlan, verb: string): string {
   switch (action) {
     case "none":
       return `${name} needs no new release; it has ${size}`;
-    case "amend":
-      return `${name} ${verb} updated without a new release; it has ${size}${changed}`;
+    case "amend": {
+      // Whoever has changed a tag expects a release.
+      const because = changes.includes("imageTag") ? ", because its image has the same digest as before" : "";
+      return `${name} ${verb} updated without a new release${because}; it has ${size}${changed}`;
+    }
     case "under-way":
       return `${name} is being released already, as ${deployment}`;
     case "release": {
