@@ -1,5 +1,8 @@
 /** What happens to data if the nodes never return. Each volume comes back from where `aether node recover` would take it. */
+import { spanText } from "../../kernel/text/span-text.ts";
+import type { World } from "../../kernel/world.ts";
 import { showCatalog } from "../../storage/backup/show.ts";
+import { catalogOf } from "../../storage/backup/state.ts";
 import { isAwaited } from "../../storage/drbd/order.ts";
 import { peersOf } from "../../storage/drbd/state.ts";
 import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
@@ -9,6 +12,7 @@ import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { applicationOfSpec, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
 import { adviseFailover, moreMembers } from "./instance-impact.ts";
@@ -57,13 +61,23 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
     case "backup": {
       const improvement = adviseFailover(application);
       const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
-      return { application, since: source.at, cause: `volume ${name} comes back from its last backup${doubt}`, improvement };
+      const cause = `volume ${name} comes back from its last backup${doubt}; ${describeSchedule(before, volume.id, source.at)}`;
+      return { application, since: source.at, cause, improvement };
     }
     case "none": {
       const improvement = `back ${name} up: docs/guides/storage/volume-backups.md`;
       return { application, since: null, cause: `volume ${name} has no current copy elsewhere, and no backup`, improvement };
     }
   }
+}
+
+/** The age of the last backup holds only for this moment. Just before a scheduled backup, a loss costs the whole time since the previous one. */
+function describeSchedule(world: World, volume: string, lastBackupAt: number): string {
+  const next = catalogOf(world, volume).next.backup;
+  if (next === null) return "no further backup is scheduled, so the loss grows";
+  const followingAt = nextDueTime(next.schedule, next.at) ?? next.at;
+  const gapMs = Math.max(next.at - lastBackupAt, followingAt - next.at);
+  return `with its schedule, a loss just before a backup can cost ${spanText(gapMs)}`;
 }
 
 /** By workload. A DRBD primary holds all writes from the loss of a peer until the leader has marked that copy as outdated. */

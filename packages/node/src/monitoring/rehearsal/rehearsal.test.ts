@@ -1,6 +1,9 @@
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { VolumeBackedUp, VolumeScheduleAdvanced } from "@aether/core/internal/storage/backup/events";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { servingSite } from "../../delivery/deployments/testing/site.ts";
@@ -109,6 +112,20 @@ describe("a rehearsal", () => {
       api: saying("waits", "api needs db"),
       web: saying("waits", "web needs api; db needs its data on a1"),
     });
+  });
+
+  it("says what the schedule of backups can cost, however new the last backup is", async () => {
+    const market = new Market("a1", "a2");
+    const policy = { ...defaultBackupPolicy, repository: { location: "/mnt/backups", password: "${secrets:backup/password}" } };
+    await market.run("db", { ...on("a1"), backup: policy }, { volumes: [data] });
+    const at = market.clock.now();
+    const backup = { id: "b359aec7", at, bytes: 4_096, consistency: "hook" } as const;
+    market.apply([VolumeBackedUp.of("db.0.data", { location: policy.repository.location, backup })]);
+    expect(await without(market, "a1")).toMatchObject({ db: saying("loses-data", "no further backup is scheduled") });
+    const schedule = { cron: "30 2 * * *", timeZone: "UTC" };
+    const next = { schedule, at: nextDueTime(schedule, at) ?? 0 };
+    market.apply([VolumeScheduleAdvanced.of("db.0.data", { kind: "backup", next })]);
+    expect(await without(market, "a1")).toMatchObject({ db: { ...saying("loses-data", "can cost 24h"), dataSince: at } });
   });
 
   it.each([
