@@ -62,6 +62,12 @@ describe("a service", () => {
     expect(told.join()).not.toMatch(/reserved|restarted/);
   });
 
+  it("is told in whole sentences of restarts and capabilities", () => {
+    const told = importing(web("")).told.join("\n");
+    expect(told).toContain("web: a container that fails is restarted, because restart is not set");
+    expect(told).toContain("containers cannot create device files (MKNOD)");
+  });
+
   it("is not restarted by a check, as in Compose", () => {
     const { templates } = importing(
       `${web("expose: [80]\nhealthcheck: { test: wget localhost, retries: 5 }")}  db: { image: redis }`,

@@ -14,8 +14,8 @@ const known = (row: string, change: RegExp, warning: string): KnownDifference =>
 
 export const knownDifferences: readonly KnownDifference[] = [
   known("files outside volumes", /^content \/layer: kept -> missing/, "is lost at each restart"),
-  known("no `restart`", /^starts: 1 -> 2/, "unsaid: restarted after a failure"),
-  known("capabilities", /^Cap\w+ (?:MKNOD|AUDIT_WRITE): yes -> absent/, "lack MKNOD and AUDIT_WRITE"),
+  known("no `restart`", /^starts: 1 -> 2/, "unsaid: a container that fails is restarted"),
+  known("capabilities", /^Cap\w+ (?:MKNOD|AUDIT_WRITE): yes -> absent/, "cannot create device files (MKNOD)"),
   known("capabilities", /^Cap\w+ NET_RAW: yes -> absent/, "shared network lacks NET_RAW"),
   known("capabilities", /^CapBnd NET_RAW: yes -> absent/, "unless they start as root"),
   known("`cap_drop`", /^write \/written: yes -> no/, "root needs DAC_OVERRIDE"),

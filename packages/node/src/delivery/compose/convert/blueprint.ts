@@ -255,7 +255,8 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
     if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);
   };
   fillResources(c, tables);
-  fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
+  const restarts = "a container that fails is restarted, because restart is not set";
+  fill("restart", { when: "on-failure" }, restarts, 'to leave it stopped, set restart: "no"', jobs);
   c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
   const withPrivatePorts = [...tables]
     .filter(([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true))

@@ -52,9 +52,12 @@ export function noteDifferences(c: Conversion, tables: ReadonlyMap<string, Table
   const page = "see docs/guides/delivery/compose-differences.md";
   const hasPrivateNetwork = c.network?.isEnforcing !== false;
   const hasRawSockets = hasPrivateNetwork && !isTenant && !("tenant" in overridesOf(root));
-  const lacks = `containers lack MKNOD and AUDIT_WRITE (and NET_RAW${hasRawSockets ? " under podman, unless they start as root" : ""})`;
-  const has = `have ${hasPrivateNetwork ? "an MTU of 1280, " : ""}further variables, other default ulimits and other generated names`;
-  c.note("changed", place, `${lacks}, and ${has}`, page);
+  const sentences = [
+    "few programs notice that containers cannot create device files (MKNOD) or write to the kernel's audit log (AUDIT_WRITE)",
+    `${hasRawSockets ? "Under podman, unless they start as root, they" : "They"} cannot open raw sockets (NET_RAW)`,
+    `They have ${hasPrivateNetwork ? "an MTU of 1280, " : ""}further variables, other default ulimits and other generated names`,
+  ];
+  c.note("changed", place, sentences.join(". "), page);
   if (!hasPrivateNetwork)
     c.note(
       "changed",
