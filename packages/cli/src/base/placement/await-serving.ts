@@ -14,6 +14,8 @@ export interface Awaiting {
   /** The outages from before the restore. One that the restore has not changed is listed, and not waited for. */
   readonly before?: readonly Outage[];
   readonly withinMs?: number | undefined;
+  /** Printed if there was something to wait for, and nothing is down any more. */
+  readonly closingLine?: string;
   /** How to wait instead, if the member is older than 0.8.0. */
   readonly withoutOutages?: () => Promise<void>;
 }
@@ -44,9 +46,15 @@ export async function readUnrelatedOutages(api: Api, volumes: readonly string[])
 /** Resolves with what is still down. It only warns of that, because the restore itself is done, and a script must not repeat it. */
 export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<readonly Outage[]> {
   const progress = follow(shell);
+  let hasWaited = false;
+  const report = (text: string): void => {
+    hasWaited = true;
+    progress.say(text);
+  };
   try {
-    const down = await poll(api, awaiting, (text) => progress.say(text)).finally(() => progress.end());
+    const down = await poll(api, awaiting, report).finally(() => progress.end());
     shell.err(formatOutages(down));
+    if (hasWaited && down.length === 0 && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
     return down;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

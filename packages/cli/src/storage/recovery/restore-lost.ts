@@ -113,7 +113,7 @@ export function chooseWholeBackup(
 function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): VolumeRecovery {
   const part = whole?.volumes.find(({ volume }) => volume === recovery.volume);
   if (whole === undefined || part === undefined) return recovery;
-  return { ...recovery, source: { kind: "backup", backup: part.backup, at: whole.at } };
+  return { ...recovery, source: { kind: "backup", backup: part.backup, at: whole.at, set: whole.id } };
 }
 
 /** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */

@@ -24,7 +24,8 @@ export async function prepareWait(session: Session, volumes: readonly string[]):
   const before = (await orNull(readUnrelatedOutages(api, volumes))) ?? [];
   const withoutOutages = () => awaitUsers(session, [...users.values()]);
   return async () => {
-    await awaitServing(api, shell, { volume: volumes[0], before, withinMs: call.duration("timeout"), withoutOutages });
+    const withinMs = call.duration("timeout");
+    await awaitServing(api, shell, { volume: volumes[0], before, withinMs, withoutOutages, closingLine: "it serves again" });
   };
 }
 

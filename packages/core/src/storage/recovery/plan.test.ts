@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { isUnplaceable, planRecovery, type Survivors } from "./plan.ts";
+import { formatRecovery, isUnplaceable, planRecovery, type Survivors } from "./plan.ts";
 
 type Volume = Parameters<typeof planRecovery>[0];
 
@@ -30,6 +30,14 @@ describe("a lost volume", () => {
   it("comes from the newer of its replica and its last backup", () => {
     expect(sourceOf(withReplica(250))).toEqual({ kind: "replica", node: "n2", at: 250 });
     expect(sourceOf(withReplica(150))).toEqual({ kind: "backup", backup: "b200", at: 200 });
+  });
+
+  it("names the application's backup that its own is part of", () => {
+    const set = { id: "5041aabc", instances: 1, inStep: true };
+    const source = sourceOf({}, { backups: [{ id: "8c9d35ec", at: 0, set }] });
+    expect(formatRecovery({ volume: "db.0.data", name: "notes/data", source }, 0)).toContain(
+      "from backup 8c9d35ec, part of the application's backup 5041aabc, ",
+    );
   });
 
   it("is not restored over a replica that the cluster may promote by itself", () => {

@@ -16,7 +16,8 @@ import type { VolumeShown } from "../volume/shapes.ts";
 export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
   | { readonly kind: "replica"; readonly node: string; readonly at: number }
-  | { readonly kind: "backup"; readonly backup: string; readonly at: number }
+  /** `set`: the id under which `aether app backup list` shows it. */
+  | { readonly kind: "backup"; readonly backup: string; readonly at: number; readonly set?: string }
   /** Each way on gives up data that the volume's node may still have, so a person takes it by the volume's name. */
   | { readonly kind: "none"; readonly why: string; readonly command: string };
 
@@ -29,7 +30,7 @@ export interface VolumeRecovery {
 
 export interface Survivors {
   /** Oldest first. */
-  readonly backups: readonly Pick<Backup, "id" | "at">[];
+  readonly backups: readonly Pick<Backup, "id" | "at" | "set">[];
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
   readonly hasReadyPeers: boolean;
@@ -73,7 +74,8 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
     if (backup === undefined)
       return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
   }
-  if (backup !== undefined) return { kind: "backup", backup: backup.id, at: backup.at };
+  if (backup !== undefined)
+    return { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
 }
 
@@ -99,5 +101,6 @@ export function formatRecovery({ name, source }: VolumeRecovery, now: number): s
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
   const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
-  return `${name}: from ${origin}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
+  const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
+  return `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
 }
