@@ -49,6 +49,8 @@ export interface AgentRow {
   readonly handover: number | null;
   /** The last IP addresses that workloads of this name answered at, each with the entry from which they no longer do. Level 6. */
   readonly formerHosts?: readonly { readonly host: string; readonly index: number }[];
+  /** The last host that had this node's name before, if it has told its own. Its locks may still be in a repository. Level 8. */
+  readonly replacedHost?: { readonly name: string; readonly incarnation: number };
 }
 
 export type AgentLifecycle = "expected" | "active" | "revoked" | "left";
@@ -138,6 +140,7 @@ export const agents: Table<
       ...(agentLifecycle(row) === "active" && !row.observeOnly && row.report !== null && row.report.state.hostName === undefined
         ? ["no-host-name"]
         : []),
+      ...(row.replacedHost === undefined ? [] : ["replaced-host"]),
       ...logSinkKeys(row),
       ...routingKeys(row),
     ],
@@ -271,7 +274,14 @@ function withFormerHost({ report, formerHosts }: AgentRow, index: number): Pick<
   return { formerHosts: [...(formerHosts ?? []).filter((one) => one.host !== host), { host, index }].slice(-formerHostsMax) };
 }
 
-/** The row of a name that gets a new host. Of the row `before`, only a lease that may still be held and the former addresses carry over. */
+/** Agents report their host's name only at level 8, so earlier events make the same rows. */
+function withReplacedHost({ report, incarnation, replacedHost }: AgentRow): Pick<AgentRow, "replacedHost"> {
+  const name = report?.state.hostName;
+  if (name !== undefined) return { replacedHost: { name, incarnation } };
+  return replacedHost === undefined ? {} : { replacedHost };
+}
+
+/** The row of a name that gets a new host. Of the row `before`, only a lease that may still be held and what names former hosts carry over. */
 const fresh = (before: AgentRow | undefined, { index, at }: EventContext): AgentRow => ({
   key: null,
   incarnation: index,
@@ -291,6 +301,7 @@ const fresh = (before: AgentRow | undefined, { index, at }: EventContext): Agent
   report: null,
   handover: before !== undefined && takesLease(before, null) ? index : (before?.handover ?? null),
   ...(before && withFormerHost(before, before.left ? before.since.index : index)),
+  ...(before && withReplacedHost(before)),
 });
 
 /**

@@ -7,30 +7,51 @@ import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeJobDeadHostsNamed } from "../job/events.ts";
 import { deadHostsMax } from "../job/limits.ts";
+import { lockLifeMs } from "../job/lock-step.ts";
 import type { DeadHost } from "../job/shapes.ts";
 import { usesRepository, type VolumeJob } from "../job/state.ts";
 
 /** Keeps the job's list up to date, so a host that returns is taken off it. Agents report host names only to a cluster that has the feature. */
-export function nameDeadHosts(world: World, { id, row: { order, task } }: VolumeJob): readonly DomainEvent[] {
+export function nameDeadHosts(world: World, { id, row: { order, task, startedAt } }: VolumeJob): readonly DomainEvent[] {
   if (order === null || !usesRepository(task) || !agentSupports(world, order.node, "lockReleases")) return [];
-  const hosts = listDeadHosts(world);
+  const hosts = listDeadHosts(world, startedAt ?? 0);
   return isSameJson(hosts, order.deadHosts ?? []) ? [] : [VolumeJobDeadHostsNamed.of(id, { hosts })];
 }
 
 /** A lock names only its host. So a name counts only if every node that has it is off. An older agent may have any name. */
-function listDeadHosts(world: World): readonly DeadHost[] {
-  const newestFirst = world.by(fences, "state", "proven").toSorted((a, b) => b.row.since - a.row.since);
-  const hostNames = new Set(newestFirst.flatMap(({ id }) => world.get(agents, id)?.row.report?.state.hostName ?? []));
-  const hosts = [...hostNames].flatMap((name) => {
+function listDeadHosts(world: World, startedAt: number): readonly DeadHost[] {
+  const newestFirst = [...listFencedHosts(world), ...listReplacedHosts(world, startedAt)].toSorted((a, b) => b.offAt - a.offAt);
+  const hosts = [...new Set(newestFirst.map(({ name }) => name))].flatMap((name) => {
     const nodes = [...world.by(agents, "has", `host-name/${name}`), ...world.by(agents, "has", "no-host-name")];
     if (!nodes.every(({ id }) => isOff(world, id))) return [];
-    return { name, offAt: Math.max(...nodes.map(({ id }) => world.get(fences, id)?.row.proof?.at ?? 0)) };
+    const ofNodes = nodes.map(({ id }) => world.get(fences, id)?.row.proof?.at ?? 0);
+    return { name, offAt: Math.max(...ofNodes, newestFirst.find((host) => host.name === name)?.offAt ?? 0) };
   });
   return hosts.slice(0, deadHostsMax).toSorted((a, b) => byText(a.name, b.name));
 }
 
+function listFencedHosts(world: World): readonly DeadHost[] {
+  return world.by(fences, "state", "proven").flatMap(({ id, row }) => {
+    const name = world.get(agents, id)?.row.report?.state.hostName;
+    return name === undefined ? [] : { name, offAt: row.proof?.at ?? 0 };
+  });
+}
+
+/** A node's new host closes the fence of the old one, whose proof still holds. It is of use until restic takes the locks for stale. */
+function listReplacedHosts(world: World, startedAt: number): readonly DeadHost[] {
+  return world.by(agents, "has", "replaced-host").flatMap(({ id, row: { replacedHost } }) => {
+    const fence = world.get(fences, id)?.row;
+    if (replacedHost === undefined || fence?.incarnation !== replacedHost.incarnation) return [];
+    // A fence that has closed for another reason, such as the host's return, proves nothing any more.
+    if (fence.state !== "proven" && fence.closed !== "replaced") return [];
+    const { proof } = fence;
+    if (proof === null || proof.by === "lease" || proof.at + lockLifeMs < startedAt) return [];
+    return { name: replacedHost.name, offAt: proof.at };
+  });
+}
+
 /** The end of a lease stops a node's singletons, and its restic may work on. */
-function isOff(world: World, node: string): boolean {
+export function isOff(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || agent.contact === "reachable") return false;
   return isProven(world, node, agent.incarnation) && world.get(fences, node)?.row.proof?.by !== "lease";

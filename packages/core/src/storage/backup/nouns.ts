@@ -3,6 +3,7 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { volumeJobEvents } from "../job/events.ts";
 import { evolveVolumeJob, volumeJobs } from "../job/state.ts";
 import { volumeJobView } from "../job/view.ts";
+import { volumeBackupBlocked } from "./blocked.ts";
 import { volumeBackupFailing } from "./conditions.ts";
 import { volumeJobRules } from "./decide.ts";
 import { volumeBackupEvents } from "./events.ts";
@@ -27,5 +28,5 @@ export const volumeCatalog = defineNoun({
   commands: [],
   evolve: evolveCatalog,
   routes: [volumeBackupRoutes, backupSetRoutes],
-  conditions: [volumeUnavailable, volumeBackupFailing],
+  conditions: [volumeUnavailable, volumeBackupFailing, volumeBackupBlocked],
 });

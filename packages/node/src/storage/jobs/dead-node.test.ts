@@ -1,9 +1,12 @@
 import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { volumeBackupBlocked } from "@aether/core/internal/storage/backup/blocked";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
+import { formatLockStep } from "@aether/core/internal/storage/job/lock-step";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { describe, expect, it } from "vitest";
-import { ask, id, refusal, report, restore, shown } from "./testing/job-market.ts";
+import type { Market } from "../../workloads/scheduler/testing/market.ts";
+import { ask, id, refusal, report, restore, running, shown } from "./testing/job-market.ts";
 import { backedUpBlog, lastJob } from "./testing/sites.ts";
 
 async function restoringWithoutA1(what: string) {
@@ -65,6 +68,52 @@ it.for([
   expect(named()).toBeUndefined();
   await site.order("ConfirmFence", "a1", { because: "unplugged" });
   expect(named()).toEqual(deadHosts);
+});
+
+describe("a host that was confirmed off, and whose node has a new host", () => {
+  async function replaceA2(newName: string, { isConfirmed = true } = {}) {
+    const site = await running({}, {}, level);
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level, hostName: `host-${node}` });
+    await site.contact("a2", "lost");
+    if (isConfirmed) await site.order("ConfirmFence", "a2", { because: "unplugged" });
+    await site.order("RevokeAgent", "a2", {});
+    site.join("a2");
+    site.reportAgent("a2", { level, hostName: newName });
+    await site.pass(2_000);
+    return site;
+  }
+  async function listNamed(site: Market) {
+    const job = await ask(site, { kind: "backup" });
+    await site.pass(2_000);
+    return site.world.get(volumeJobs, job)!.row.order!.deadHosts?.map(({ name }) => name);
+  }
+
+  it("is named to a later backup", async () => {
+    expect(await listNamed(await replaceA2("delta"))).toEqual(["host-a2"]);
+  });
+
+  it("is not named if the new host has its name", async () => {
+    expect(await listNamed(await replaceA2("host-a2"))).toBeUndefined();
+  });
+
+  it("is not named without the confirmation", async () => {
+    expect(await listNamed(await replaceA2("delta", { isConfirmed: false }))).toBeUndefined();
+  });
+});
+
+it("a backup that waits for a lock is a finding, whose remedy is the fence of the lock's silent node", async () => {
+  const site = await running({}, {}, level);
+  site.reportAgent("a2", { level, hostName: "beta" });
+  const job = await ask(site, { kind: "backup" });
+  const check = () => volumeBackupBlocked.check(undefined, id, site.world, site.clock.now());
+  expect(check()).toBeNull();
+  await report(site, job, { progress: { step: formatLockStep("beta", 0) } });
+  expect(check()).toMatchObject({ next: { command: `aether volume job list ${id}` } });
+  await site.contact("a2", "lost");
+  expect(check()?.summary).toBe("the backup of volume db.0.data waits for a lock of the host beta in its repository");
+  expect(check()?.next.command).toBe("aether fence confirm a2 --reason TEXT");
+  await report(site, job, { progress: { step: "backing up" } });
+  expect(check()).toBeNull();
 });
 
 it("no host counts as dead while a living agent does not tell its host's name", async () => {

@@ -1,0 +1,12 @@
+/** The step that a job reports while it waits for a lock in its repository. The leader reads the lock's host from that text. */
+
+/** restic takes a lock for stale this long after its last renewal. */
+export const lockLifeMs = 30 * 60_000;
+
+/** With a host of 32 characters, it still fits into a job's progress. */
+export function formatLockStep(host: string, expiresAt: number): string {
+  const minute = new Date(Math.ceil(expiresAt / 60_000) * 60_000).toISOString().slice(11, 16);
+  return `waiting for a lock of ${host} (if that host is dead, until ${minute} UTC)`;
+}
+
+export const parseLockHost = (step: string): string | undefined => /^waiting for a lock of (.+) \(/.exec(step)?.[1];
