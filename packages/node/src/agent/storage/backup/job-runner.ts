@@ -7,6 +7,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/storage/job/limits";
+import { formatLockStep } from "@aether/core/internal/storage/job/lock-step";
 import type { CaptureStep, JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
@@ -226,8 +227,7 @@ export class JobRunner {
           signal: own,
           cluster: order.cluster,
           deadHosts: () => this.#order.deadHosts ?? [],
-          onLocked: (host) =>
-            this.#reportProgress({ step: `waiting for a lock of ${host}; if it is dead: restic unlock --remove-all` }),
+          onLocked: ({ host, expiresAt }) => this.#reportProgress({ step: formatLockStep(host, expiresAt) }),
         }),
       writer: () => this.#writer,
       writers: () => this.#writers,

@@ -3,9 +3,10 @@ import { spawn, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import type { DeadHost } from "@aether/core/internal/storage/job/shapes";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Restic } from "./restic.ts";
+import { Restic, type ResticSetting } from "./restic.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
 import { pathOf } from "./testing/servers.ts";
 
@@ -23,8 +24,8 @@ async function openRepository(deadHosts: () => readonly DeadHost[] = () => []) {
     fs.rmSync(folder, { recursive: true, maxRetries: 3 });
   });
   const location = join(folder, "repository");
-  makeQuickRepository(location, "password");
-  const onLocked = vi.fn<(host: string) => void>();
+  const { leaveLock } = makeQuickRepository(location, "password");
+  const onLocked = vi.fn<ResticSetting["onLocked"]>();
   const restic = await Restic.open({
     repository: { location, password: "${secrets:password}" },
     secret: () => Promise.resolve("password"),
@@ -46,7 +47,7 @@ async function openRepository(deadHosts: () => readonly DeadHost[] = () => []) {
     return holder;
   }
   const awaitWaiting = async () => await expect.poll(() => onLocked.mock.calls.length, patiently).toBeGreaterThan(0);
-  return { location, restic, listLocks, lockAs, awaitWaiting };
+  return { location, restic, listLocks, lockAs, leaveLock, onLocked, awaitWaiting };
 }
 
 describe.skipIf(!canRun)("a job", { timeout: 120_000 }, () => {
@@ -78,6 +79,48 @@ describe.skipIf(!canRun)("a job", { timeout: 120_000 }, () => {
       expect(listLocks()).toHaveLength(cluster === "ours" ? 0 : 1);
     },
   );
+
+  it("tells when an unknown host's lock expires, and goes on then", async () => {
+    const { restic, listLocks, leaveLock, onLocked } = await openRepository();
+    const expiresAt = Date.now() + 8_000;
+    leaveLock("stranger", expiresAt - 30 * 60_000);
+    await restic.run(["backup", import.meta.filename]);
+    expect(Date.now()).toBeGreaterThan(expiresAt);
+    expect(listLocks()).toEqual([]);
+    const [holder] = onLocked.mock.calls[0] ?? [];
+    expect(holder?.host).toBe("stranger");
+    expect(Math.abs((holder?.expiresAt ?? 0) - expiresAt)).toBeLessThan(3_000);
+  });
+
+  it("that restores removes a dead host's lock, which would block the next backup", async () => {
+    const { restic, listLocks, leaveLock } = await openRepository(deadHost);
+    await restic.run(["backup", "--tag", "cluster=ours", import.meta.filename]);
+    leaveLock("dead", Date.now() - 1_000);
+    expect(await restic.read(["dump", "latest", import.meta.filename])).toContain("real restic");
+    expect(listLocks()).toEqual([]);
+  });
+
+  it("that streams a machine's disk does not wait for an unknown host's lock, and leaves it", { timeout: 20_000 }, async () => {
+    const { restic, listLocks, leaveLock } = await openRepository();
+    await restic.run(["backup", import.meta.filename]);
+    leaveLock("stranger", Date.now());
+    const dump = restic.output(["dump", "latest", import.meta.filename], ['exec "$@"', "restic"], { takesLock: true });
+    expect(await buffer(dump)).toEqual(fs.readFileSync(import.meta.filename));
+    expect(listLocks()).toHaveLength(1);
+  });
+
+  it("whose stream a living prune breaks waits for its lock, and gets each byte once", async () => {
+    const { location, restic, listLocks, leaveLock, awaitWaiting } = await openRepository();
+    await restic.run(["backup", import.meta.filename]);
+    leaveLock("pruning", Date.now());
+    const breaksWithoutLock = 'case "$*" in *--no-lock*) "$@" | head -c 100; exit 1;; esac; exec "$@"';
+    const dump = buffer(
+      restic.output(["dump", "latest", import.meta.filename], [breaksWithoutLock, "restic"], { takesLock: true }),
+    );
+    await awaitWaiting();
+    for (const lock of listLocks()) fs.rmSync(join(location, "locks", lock), { force: true });
+    expect(await dump).toEqual(fs.readFileSync(import.meta.filename));
+  });
 
   it("does not wait for a lock that vanishes between its listing and its reading", async () => {
     const { location, restic, listLocks } = await openRepository();

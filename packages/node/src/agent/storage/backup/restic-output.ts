@@ -2,6 +2,7 @@
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { labelVolumesMax } from "@aether/core/internal/storage/job/limits";
+import { lockLifeMs } from "@aether/core/internal/storage/job/lock-step";
 import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { hideSecrets } from "@aether/core/internal/kernel/text/hide-secrets";
@@ -149,8 +150,22 @@ function unwrapExitError(line: string): string {
 
 export const isLocked = (errors: string): boolean => errors.includes("repository is already locked");
 
-/** The host of the lock that restic has met, cut to fit into a job's progress. */
-export const lockHolderIn = (errors: string): string => /by PID \d+ on ([\w.-]{1,32})/.exec(errors)?.[1] ?? "another host";
+export interface LockHolder {
+  /** Cut to fit into a job's progress. */
+  readonly host: string;
+  /** When restic takes the lock for stale, unless its holder renews it. */
+  readonly expiresAt: number;
+}
+
+/** Of the lock that restic has met. It prints the lock's date in the holder's time zone, so the age is read instead. */
+export function lockHolderIn(errors: string, now: number): LockHolder {
+  const host = /by PID \d+ on ([\w.-]{1,32})/.exec(errors)?.[1] ?? "another host";
+  const [, sign, hours = 0, minutes = 0, seconds = 0] =
+    /\((-)?(?:(\d{1,7})h)?(?:(\d\d?)m)?(\d\d?)(?:\.\d+)?s ago\)/.exec(errors) ?? [];
+  const ageMs = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000;
+  const renewedAt = sign === "-" ? now + ageMs : now - ageMs;
+  return { host, expiresAt: renewedAt + lockLifeMs };
+}
 
 /** restic asks "Is there a repository…" after any failure to read `config`, also that of a wrong key or a dead server. */
 export const isMissing = (errors: string): boolean =>

@@ -12,6 +12,7 @@ import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainMissingProgram } from "../../workloads/runtime/missing-program.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { forwardOnce } from "./forward-once.ts";
 import { writeSparse } from "./holes.ts";
 import {
   faultIn,
@@ -21,6 +22,7 @@ import {
   lockHolderIn,
   parseMessage,
   storedIn,
+  type LockHolder,
   type Stored,
   isVanished,
 } from "./restic-output.ts";
@@ -33,8 +35,8 @@ export interface ResticSetting {
   readonly runFolder: string;
   readonly cacheFolder: string;
   readonly signal: AbortSignal;
-  /** Called while restic waits for another user's lock on the repository. `host` is the name of that user's host. */
-  readonly onLocked: (host: string) => void;
+  /** Called while restic waits for another user's lock on the repository. */
+  readonly onLocked: (holder: LockHolder) => void;
   /** The id in the tags of this cluster's backups. */
   readonly cluster?: string;
   /** The hosts that are proven to be off by now. */
@@ -51,6 +53,8 @@ export interface Call {
   readonly onLine?: (line: string) => void;
   readonly onErrorLine?: (line: string) => void;
   readonly onStart?: (pid: number) => void;
+  /** Whether nobody wants its output any more, so that `read` does not repeat it. */
+  readonly isAbandoned?: () => boolean;
 }
 
 class ResticError extends Error {
@@ -141,12 +145,12 @@ export class Restic {
   async run(words: readonly string[], call: Call = {}): Promise<string> {
     const until = performance.now() + lockedMsMax;
     for (let tries = 0; ; tries += 1) {
-      let holder: string;
+      let holder: LockHolder;
       try {
         return await this.#once(words, call);
       } catch (error) {
         if (!metLock(error) || performance.now() > until) throw error;
-        holder = lockHolderIn(fatalOf(error));
+        holder = lockHolderIn(fatalOf(error), Date.now());
       }
       await this.#once(["unlock"], {});
       // restic names only one of the locks. A node that may make no namespaces waits for a dead host's, as for any other.
@@ -193,12 +197,19 @@ export class Restic {
     } catch (error) {
       if (!metLock(error)) throw error;
     }
-    return this.#once([...words, "--no-lock"], call).catch(() => this.run(words, call));
+    // The node's new host may take the dead one's name, and then no later job could tell that the lock is dead.
+    await this.#unlockDeadHosts().catch(() => undefined);
+    try {
+      return await this.#once([...words, "--no-lock"], call);
+    } catch (error) {
+      if (call.isAbandoned?.() === true) throw error;
+    }
+    return this.run(words, call);
   }
 
   /**
    * Its output, read no faster than the caller takes it. A caller that stops early closes the pipe, which ends restic, and leaves its lock.
-   * So only a call that must outlast a prune `takesLock`. restic prints nothing before it has the lock.
+   * So only a call that must outlast a prune `takesLock`. It goes as `read` does, and a repetition skips what the caller has got.
    */
   async *output(
     words: readonly string[],
@@ -206,14 +217,11 @@ export class Restic {
     { takesLock = false } = {},
   ): AsyncGenerator<Buffer> {
     const output = new PassThrough();
-    const onOutput = (stdout: Readable): void => {
-      stdout.pipe(output, { end: false });
-      output.once("close", () => stdout.destroy());
-    };
+    const call = { through, onOutput: forwardOnce(output), isAbandoned: () => output.destroyed };
     // Without this, restic's end would not be seen while a reader that has stalled leaves the pipe full.
     const listener = addAbortListener(this.#setting.signal, () => output.destroy(this.#setting.signal.reason as Error));
     output.on("error", () => undefined);
-    (takesLock ? this.run(words, { through, onOutput }) : this.#once(words, { through, onOutput })).then(
+    (takesLock ? this.read(words, call) : this.#once(words, call)).then(
       () => output.end(),
       (error: Error) => output.destroy(error),
     );

@@ -6,8 +6,13 @@ import { createCipheriv, randomBytes, scryptSync, createHash } from "node:crypto
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+interface QuickRepository {
+  /** Writes the exclusive lock that a `restic check` on this host leaves if the power fails. `at` is its last renewal. */
+  readonly leaveLock: (hostname: string, at: number) => void;
+}
+
 /** One of version 1 is not compressed, which saves CPU too. */
-export function makeQuickRepository(folder: string, password: string, version: 1 | 2 = 2): void {
+export function makeQuickRepository(folder: string, password: string, version: 1 | 2 = 2): QuickRepository {
   for (const name of ["data", "index", "keys", "locks", "snapshots"]) mkdirSync(join(folder, name), { recursive: true });
   const master = randomBytes(64);
   const salt = randomBytes(64);
@@ -19,6 +24,12 @@ export function makeQuickRepository(folder: string, password: string, version: 1
   writeFileSync(join(folder, "keys", createHash("sha256").update(key).digest("hex")), key);
   const config = { version, id: randomBytes(32).toString("hex"), chunker_polynomial: "36d04f35fc6dff" };
   writeFileSync(join(folder, "config"), sealed(master, config));
+  return {
+    leaveLock(hostname, at) {
+      const lock = sealed(master, { time: new Date(at), exclusive: true, hostname, username: "root", pid: 4321 });
+      writeFileSync(join(folder, "locks", createHash("sha256").update(lock).digest("hex")), lock);
+    },
+  };
 }
 
 /** IV, AES-256-CTR and Poly1305-AES. */
