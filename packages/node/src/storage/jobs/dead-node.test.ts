@@ -107,11 +107,15 @@ it("a backup that waits for a lock is a finding, whose remedy is the fence of th
   const job = await ask(site, { kind: "backup" });
   const check = () => volumeBackupBlocked.check(undefined, id, site.world, site.clock.now());
   expect(check()).toBeNull();
-  await report(site, job, { progress: { step: formatLockStep("beta", 0) } });
+  const step = formatLockStep("beta", Date.parse("2027-01-03T07:04:10Z"));
+  expect(step).toBe("waiting for a lock of beta (if that host is dead, until 07:05 UTC)");
+  await report(site, job, { progress: { step } });
   expect(check()).toMatchObject({ next: { command: `aether volume job list ${id}` } });
   await site.contact("a2", "lost");
-  expect(check()?.summary).toBe("the backup of volume db.0.data waits for a lock of the host beta in its repository");
-  expect(check()?.next.command).toBe("aether fence confirm a2 --reason TEXT");
+  expect(check()).toMatchObject({
+    summary: "the backup of volume db.0.data waits for a lock of the host beta in its repository",
+    next: { command: "aether fence confirm a2 --reason TEXT" },
+  });
   await report(site, job, { progress: { step: "backing up" } });
   expect(check()).toBeNull();
 });
