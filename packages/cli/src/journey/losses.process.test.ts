@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
@@ -31,13 +32,10 @@ async function aether(line: string, code: number = exit.done): Promise<string> {
 const git = (...words: string[]): string => execFileSync("git", ["-C", at("backup.git"), ...words], { encoding: "utf8" }).trim();
 const readVolume = (id: string): Promise<VolumeShown> => operator.json("volume", "show", id);
 
-/** With a row, the visitor writes it. A dead node's entrance is still listed. */
+/** With a row, the visitor writes it. A dead node's entrance is still listed, and another test's cluster may have taken its port. */
 async function visit(row?: string): Promise<string> {
-  const { entrances } = await operator.json<{ entrances: { settings: { address: string; httpPort: number } }[] }>(
-    "ingress",
-    "list",
-  );
-  for (const { settings } of entrances) {
+  const { entrances } = await operator.json<{ entrances: EntranceShown[] }>("ingress", "list");
+  for (const { settings } of entrances.filter(({ state }) => state === "serving")) {
     const options = { method: row === undefined ? "GET" : "POST" };
     const response = await fetch(`http://${settings.address}:${settings.httpPort}/${row ?? ""}`, options).catch(() => null);
     if (response !== null) return response.text();

@@ -384,7 +384,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     await node.begin({ kind: "verify", upkeep: true });
     await expect
       .poll(() => JSON.stringify(node.report), patiently)
-      .toContain(`a lock of ${hostname().slice(0, 32)}; if it is dead`);
+      .toContain(`a lock of ${hostname().slice(0, 32)} (if that host is dead, until `);
     holder.kill("SIGKILL");
     await once(holder, "exit");
     expect((await node.end()).backups?.map(({ id }) => id)).toEqual([foreign.backup?.id, newest.backup?.id]);
