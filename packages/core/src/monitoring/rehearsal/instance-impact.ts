@@ -153,7 +153,7 @@ function explainFence(world: World, { name, application, workload }: Subject, no
 function adviseSpread({ name, ready, workload }: Subject): string | null {
   const { spec } = workload.row;
   if (isExclusive(spec)) return null;
-  if (spec.replicas === 1) return `run two instances of ${name}`;
+  if (spec.replicas === 1) return `run two instances of ${name}, unless it keeps data that both would need`;
   if (new Set(ready.map(({ row }) => row.node)).size > 1) return `give ${name} a spread by the label that these nodes share`;
   return "spread its instances: aether workload rebalance --spread";
 }

@@ -31,6 +31,15 @@ describe("the instances of a service without spread", () => {
     expect(await without(market, "a3")).toEqual({});
   });
 
+  it("are advised to be two unless they would have to share data", async () => {
+    const market = new Market("a1");
+    await market.run("cache");
+    market.join("a2");
+    await market.pass(60_000);
+    const improvement = "run two instances of cache, unless it keeps data that both would need";
+    expect(await without(market, "a1")).toMatchObject({ cache: { improvement } });
+  });
+
   it("stay on their one node, until the rebalance that a rehearsal advises", async () => {
     const market = new Market("a1");
     await market.run("web", { replicas: 2 });
