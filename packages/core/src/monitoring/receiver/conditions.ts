@@ -1,6 +1,8 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import type { ReceiverRow } from "./state.ts";
 
+export const restoredRule = "receiver-restored";
+
 export const receiverConditions: readonly Condition<ReceiverRow>[] = [
   {
     name: "receiver-failing",
@@ -18,7 +20,7 @@ export const receiverConditions: readonly Condition<ReceiverRow>[] = [
           },
   },
   {
-    name: "receiver-restored",
+    name: restoredRule,
     about: "a receiver has come from a backup, and is paused",
     severity: "warning",
     forMs: 0,

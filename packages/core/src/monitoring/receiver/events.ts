@@ -9,7 +9,8 @@ import { ReceiverSpec } from "./target.ts";
 /** `count` counts subjects. `subjects` and `alerts` are the first few. */
 const part = <F extends Schema.Struct.Fields>(fields: F) =>
   Struct({ count: Index, subjects: List(Text), alerts: List(Struct({ id: Text, summary: Text, since: Timestamp, ...fields })) });
-const Firing = part({ severity: Severity, next: Next });
+/** `alternatives` come from an alert's `detail`, so they are written only with the feature `findings`. */
+const Firing = part({ severity: Severity, next: Next, alternatives: Schema.optionalKey(List(Next)) });
 
 /** What a message says of one rule. */
 export const Group = Struct({

@@ -1,10 +1,12 @@
 /** What a receiver has not been told. It follows from the rows alone, so every leader finds the same. */
-import { whenCharsMax } from "../alert/events.ts";
+import { whenCharsMax, type Remedy } from "../alert/events.ts";
 import { alertId, overflowSummary, ruleOf, subjectOf } from "../alert/names.ts";
 import { alerts, episodesOf, isCovered, type Alert, type Episode } from "../alert/state.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
+import { restoredRule } from "./conditions.ts";
 import type { Group } from "./events.ts";
+import { incidentsOf } from "./incidents.ts";
 import type { ReceiverRow } from "./state.ts";
 
 /** How one alert stands with a receiver. `open`: it fires, and there is nothing to say. */
@@ -13,8 +15,18 @@ export type DeliveryStatus =
   | { readonly is: "resolved"; readonly at: number; readonly episode: Episode }
   | { readonly is: "unanswered" | "open" };
 
+/**
+ * A rebuild resumes the receivers one by one, and their alerts end a moment later. So a receiver gets no alert about a restored receiver
+ * that was raised before it was itself resumed or set. A receiver that has got such an alert must still hear of its end.
+ */
+function isEarlierRestoreAlert({ revision, incidents }: ReceiverRow, { id, row }: Alert): boolean {
+  return ruleOf(id) === restoredRule && row.news.index < revision && incidentsOf(incidents, restoredRule).length === 0;
+}
+
 /** Of an overflow, a receiver wants the subjects that its patterns name; it is resolved when the last has left. Null: it wants none of it. */
-function wantedPart({ spec: { only } }: ReceiverRow, alert: Alert): Alert | null {
+function wantedPart(receiver: ReceiverRow, alert: Alert): Alert | null {
+  if (isEarlierRestoreAlert(receiver, alert)) return null;
+  const { only } = receiver.spec;
   if (only.length === 0 || isCovered(only, alert.id)) return alert;
   const rule = ruleOf(alert.id);
   const { row } = alert;
@@ -93,13 +105,17 @@ function buildGroup(rule: string, all: readonly { alert: Alert; delivery: Delive
       alerts: found.slice(0, listed).map(({ alert, delivery }) => show(alert, delivery)),
     };
   };
-  const firing = ({ id, row }: Alert) => ({
-    id,
-    summary: row.summary,
-    since: row.since,
-    severity: row.severity,
-    next: withCost(row),
-  });
+  const firing = ({ id, row }: Alert) => {
+    const [first, ...alternatives] = row.detail?.remedies ?? [];
+    return {
+      id,
+      summary: row.summary,
+      since: row.since,
+      severity: row.severity,
+      next: withCost(first ?? row.next),
+      ...(alternatives.length > 0 && { alternatives: alternatives.map(withCost) }),
+    };
+  };
   const open = all.filter(({ delivery }) => delivery.is !== "resolved");
   return {
     rule,
@@ -115,7 +131,6 @@ function buildGroup(rule: string, all: readonly { alert: Alert; delivery: Delive
 }
 
 /** A person may type the command straight from the message, so the message says what that costs. */
-function withCost({ next, detail }: Alert["row"]): Alert["row"]["next"] {
-  const cost = detail?.remedies[0]?.cost;
-  return cost === undefined ? next : { ...next, when: `${next.when} (it costs ${cost.text})`.slice(0, whenCharsMax) };
+function withCost({ when, command, cost }: typeof Remedy.Type): Alert["row"]["next"] {
+  return { when: cost === undefined ? when : `${when} (it costs ${cost.text})`.slice(0, whenCharsMax), command };
 }

@@ -62,9 +62,9 @@ export function groupText({ at }: Message, { rule, severity, firing, unanswered,
     count === 0 ? [] : `${word} ${rule}${count === 1 ? "" : `, ${count}: ${someOf(subjects, subjects.length, count)}`}`;
   const formatLines = (word: string, part: Group["firing"]) => [
     head(word, part),
-    ...part.alerts.map(({ summary, since, next }) => [
+    ...part.alerts.map(({ summary, since, next, alternatives = [] }) => [
       `- ${summary}${part === firing ? "" : ` (for ${spanText(Math.max(0, at - since))})`}`,
-      `  ${next.when}: ${next.command}`,
+      ...[next, ...alternatives].map(({ when, command }) => `  ${when}: ${command}`),
     ]),
   ];
   const ack = firing.count + unanswered.count === 1 ? [...firing.alerts, ...unanswered.alerts][0]?.id : rule;

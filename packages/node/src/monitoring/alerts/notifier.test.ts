@@ -1,7 +1,14 @@
 /** The shipped controller over a world of rules, with time that the test moves. */
 import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
 import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/internal/monitoring/alert/commands";
-import { PauseReceiver, ResumeReceiver, SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
+import { statementFrom } from "@aether/core/internal/monitoring/finding/statement";
+import {
+  OrderNotification,
+  PauseReceiver,
+  ResumeReceiver,
+  SetReceiver,
+} from "@aether/core/internal/monitoring/receiver/commands";
 import { receiver } from "@aether/core/internal/monitoring/receiver/receiver";
 import { receivers } from "@aether/core/internal/monitoring/receiver/state";
 import type { ReceiverSpec } from "@aether/core/internal/monitoring/receiver/target";
@@ -158,6 +165,41 @@ it("a receiver that a restore has made is told nothing until an operator resumes
   expect(stage.firing).toContain("receiver-restored:ops warning");
   stage.do(ResumeReceiver.of("ops", {}));
   expect(await stage.during(minutes(1))).toEqual(["WARNING: node r10 is lost"]);
+});
+
+it("receivers that are resumed together hear nothing of their pause", async () => {
+  const stage = new Stage(null);
+  for (const name of ["ops", "pager"]) stage.apply(...(receiver.backup!.restore(name, undefined, spec) as never[]));
+  await stage.during(minutes(5));
+  stage.do(ResumeReceiver.of("ops", {}));
+  expect(await stage.during(1_000)).toEqual([]);
+  stage.do(ResumeReceiver.of("pager", {}));
+  expect(await stage.during(minutes(5))).toEqual([]);
+});
+
+it("a receiver that was at work hears of another's pause after a restore, and of its end", async () => {
+  const stage = new Stage();
+  stage.apply(...(receiver.backup!.restore("pager", undefined, spec) as never[]));
+  expect(await stage.during(minutes(1))).toEqual(["WARNING: receiver pager has come from a backup, and is told nothing yet"]);
+  stage.do(SetReceiver.of("ops", { spec: { ...spec, repeatMs: minutes(10) } }));
+  stage.do(ResumeReceiver.of("pager", {}));
+  expect(await stage.during(minutes(5))).toEqual(["RESOLVED: receiver pager has come from a backup, and is told nothing yet"]);
+});
+
+it("a message names every remedy of an alert, with its cost", async () => {
+  const stage = new Stage({ only: ["member-down:*"] });
+  const cost = { kind: "data", text: "its volumes" } as const;
+  const finding = {
+    summary: "member n2 does not answer",
+    next: { when: "to bring it back", command: "aether cluster start" },
+    alternatives: [{ when: "if its machine is gone", command: "aether node replace n2", cost }],
+  };
+  stage.apply(AlertRaised.of("member-down:n2", { ...statementFrom(finding, "warning"), noun: "node", silenced: false }));
+  stage.do(OrderNotification.of("ops", { reminder: false }), memberOf("n1"));
+  await stage.during(1_000);
+  expect(formatBody(stage.attempts[0]!)).toContain(
+    "  to bring it back: aether cluster start\n  if its machine is gone (it costs its volumes): aether node replace n2\n",
+  );
 });
 
 it("a resumed receiver is told what is true now, and not the message that waited", async () => {
