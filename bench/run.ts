@@ -41,18 +41,19 @@ function help(): string {
 
 async function main(args: readonly string[]): Promise<number> {
   const parsed = parseBench(args, defaults);
-  if (!parsed.ok) return usage(parsed.why);
-  const { request } = parsed;
-  if (request.help) {
+  if (parsed.ok && parsed.request.help) {
     console.log(help());
     return 0;
   }
-  const [first] = request.parts;
+  // A separate program may have options of its own, which it checks itself.
+  const [first] = parsed.ok ? parsed.request.parts : args;
   const program = first === undefined ? undefined : separate[first];
   if (program !== undefined) {
     await import(program);
     return 0;
   }
+  if (!parsed.ok) return usage(parsed.why);
+  const { request } = parsed;
   const words = request.parts.filter((word) => word !== "page");
   const writesPages = request.parts.includes("page");
   const unknown = words.filter((word) => !parts.some(({ name }) => isNamedBy(word, name)));
