@@ -59,27 +59,33 @@ function listFormerFullNames(world: World, volume: string): readonly FormerFullN
   const ofJob = world.get(workloads, workloadOfVolume(world, volume))?.row.formerFullNames ?? [];
   const fullName = fullNameOfPart(world, volume);
   if (ofJob.length === 0 || fullName === undefined) return own;
+  return [...ofJob.map(({ name, until }) => ({ name: fullNameUnder(name, fullName), until })), ...own];
+}
+
+/** The full name that a job's volume would have if the job had the full name `job`. */
+function fullNameUnder(job: string, volumeFullName: string): string {
+  const dot = volumeFullName.indexOf(".");
+  if (dot >= 0) return job + volumeFullName.slice(dot);
   // The full name of an application's volume has nothing of the job's own name.
-  const rename = (formerJob: string): string =>
-    fullName.includes(".")
-      ? formerJob + fullName.slice(fullName.indexOf("."))
-      : joinFullName(splitFullName(formerJob).application ?? "", splitFullName(fullName).name);
-  return [...ofJob.map(({ name, until }) => ({ name: rename(name), until })), ...own];
+  return joinFullName(splitFullName(job).application ?? "", splitFullName(volumeFullName).name);
 }
 
 /** The other volumes that may have had one of this one's full names before a rename. */
 function listRenamedVolumes(world: World, applications: readonly string[], volume: string): readonly string[] {
   const renamed = applications.flatMap((application) => listRenamedFrom(world, application));
+  const listOthers = (ids: readonly string[]): readonly string[] => [...new Set(ids)].filter((id) => id !== volume);
   const isOfApplication = world.get(volumes, volume)?.row.shortName !== undefined;
+  if (isOfApplication) {
+    const kept = renamed.flatMap(({ row }) => world.by(volumes, "keptFor", row.application));
+    return listOthers(kept.map(({ id }) => id));
+  }
+
   const ending = volume.slice(volume.indexOf("."));
+  const ofServices = renamed.map(({ id }) => `${id}${ending}`);
   const presentApplications = new Set([...applications, ...renamed.map(({ row }) => row.application)]);
-  const ofJobs = [...presentApplications]
-    .flatMap((each) => world.by(workloads, "application", each))
-    .map(({ id }) => `${id}${ending}`);
-  const ids = isOfApplication
-    ? renamed.flatMap(({ row }) => world.by(volumes, "keptFor", row.application).map(({ id }) => id))
-    : [...renamed.map(({ id }) => `${id}${ending}`), ...listFormerNamesakes(world, volume, ofJobs)];
-  return [...new Set(ids)].filter((id) => id !== volume);
+  const jobs = [...presentApplications].flatMap((each) => world.by(workloads, "application", each));
+  const ofJobs = jobs.map(({ id }) => `${id}${ending}`);
+  return listOthers([...ofServices, ...listFormerNamesakes(world, volume, ofJobs)]);
 }
 
 /** Those of `others` that once had the volume's full name, or one of its former ones. */
