@@ -16,9 +16,11 @@ export async function list(job: Job, from: string): Promise<void> {
   const all = found ?? [];
   const claimed = claimBackups(job.order, all, from);
   job.outcome.backups = listed(claimed.filter(({ ownership }) => ownership !== "foreign"));
-  if (job.order.owner !== undefined) job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
-  const missedSets = listMissedSets(job.order, all, from);
-  if (job.order.owner !== undefined && missedSets.length > 0) job.outcome.missedSets = missedSets;
+  if (job.order.owner !== undefined) {
+    job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
+    const missedSets = listMissedSets(job.order, all, from);
+    if (missedSets.length > 0) job.outcome.missedSets = missedSets;
+  }
   // Whoever asks for a machine is told of the other machines, and whoever asks for a volume of the other volumes.
   const volumes = all.flatMap((stored) => volumesOf(stored, tenant)).filter((volume) => isAllDisks(volume) === isAllDisks(from));
   job.outcome.others = [...new Set(volumes)]
