@@ -146,14 +146,16 @@ class Issuer implements Reconciler {
 
   /** Asks the ACME server when to renew. A failure is not recorded: the last advice stays, and without any `renewalAt` goes by the lifetime. */
   async #askAdvice(host: string, row: CertificateRow, now: number): Promise<void> {
-    const ask = async () => {
-      const server = this.#context.world.get(acmeServers, acmeId)?.row;
-      const id = await this.#certificateId(row.secret);
-      const { fetchRenewalTime } = await import("./renewal-advice.ts");
-      return server === undefined || id === undefined ? undefined : fetchRenewalTime(server, id, this.#stopping.signal);
-    };
-    const renewAt = await ask().catch(() => this.#adviceFor(host, row).renewAt);
+    const renewAt = await this.#fetchAdvice(row.secret, this.#stopping.signal).catch(() => this.#adviceFor(host, row).renewAt);
     this.#advice.set(host, { revision: row.revision, askAt: now + adviceMs, renewAt });
+  }
+
+  /** When the ACME server wants the secret's certificate renewed. Undefined if it gives no advice. */
+  async #fetchAdvice(secret: string, signal: AbortSignal): Promise<number | undefined> {
+    const server = this.#context.world.get(acmeServers, acmeId)?.row;
+    const id = await this.#certificateId(secret);
+    const { fetchRenewalTime } = await import("./renewal-advice.ts");
+    return server === undefined || id === undefined ? undefined : fetchRenewalTime(server, id, signal);
   }
 
   async #certificateId(secret: string): Promise<string | undefined> {
@@ -198,15 +200,11 @@ class Issuer implements Reconciler {
    * present server must know the certificate.
    */
   async #findRestored(host: string, secret: string, now: number, signal: AbortSignal): Promise<string | undefined> {
-    const server = this.#context.world.get(acmeServers, acmeId)?.row;
     const pem = await this.#readSecret(secret);
-    if (server === undefined || pem === undefined) return undefined;
+    if (pem === undefined) return undefined;
     const inspection = inspectPem(pem, host);
     if (inspection.kind !== "read" || !inspection.coversHost || inspection.notAfter <= now) return undefined;
-    const id = await this.#certificateId(secret);
-    if (id === undefined) return undefined;
-    const { fetchRenewalTime } = await import("./renewal-advice.ts");
-    const renewAt = await fetchRenewalTime(server, id, signal).catch(() => undefined);
+    const renewAt = await this.#fetchAdvice(secret, signal).catch(() => undefined);
     return renewAt === undefined ? undefined : pem;
   }
 
