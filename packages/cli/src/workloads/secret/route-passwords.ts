@@ -1,7 +1,6 @@
 /** What the writer of a secret must know if routes take their passwords from it. Entrances read a new value at once. */
 import { formatPlainHashes } from "@aether/core/internal/delivery/routing/closure";
-import { passwordSecretOf } from "@aether/core/internal/delivery/routing/guards";
-import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
 import { listPlainHashes, parseCredentials } from "@aether/node/internal/agent/delivery/ingress/passwords";
 import type { Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
@@ -28,9 +27,7 @@ function findProblem(path: string, text: string): string | undefined {
 async function listUsers(api: Api, path: string): Promise<readonly string[]> {
   try {
     const { items } = await allItems(api, servicesRoute, {});
-    const users = items.filter(({ routes, tenant }) =>
-      routes.flatMap((route) => passwordSecretOf(route) ?? []).some((secret) => inTenant(secret, tenant) === path),
-    );
+    const users = items.filter((service) => passwordPathsOf(service).includes(path));
     return users.map(({ name, fullName = name }) => fullName);
   } catch (error) {
     // The secret is set, so a caller who cannot list the services must not get a failure. The routes' findings say the same.
