@@ -19,8 +19,21 @@ it("a flush of only the table nat takes the rules of a container without ports t
   expect(hasRules({ ...whole, nat: chains }, { ports: {} })).toBe(false);
 });
 
-it("netavark with nftables, and CNI beside firewalld, need no rule in the chain FORWARD", () => {
+it("netavark with nftables needs no rule in the chain FORWARD", () => {
   expect(hasRules({ nat: "", forward: "", nftables: "table inet netavark { tcp dport 25432 }" }, database)).toBe(true);
-  const nat = "-A POSTROUTING -s 10.88.0.2/32 -j CNI-5f0c\n-A CNI-DN-5f0c -p tcp --dport 25432 -j DNAT";
-  expect(hasRules({ nat, forward: "", nftables: "" }, database)).toBe(true);
+});
+
+const cniNat = "-A POSTROUTING -s 10.88.0.2/32 -j CNI-5f0c\n-A CNI-DN-5f0c -p tcp --dport 25432 -j DNAT";
+
+it.each([
+  ["its own rules", "-A FORWARD -j CNI-ISOLATION-STAGE-1\n-A FORWARD -j CNI-FORWARD", true],
+  ["only the isolation, as beside firewalld", "-A FORWARD -j CNI-ISOLATION-STAGE-1", true],
+  ["no isolation, as with plugins before 1.1", "-A FORWARD -j CNI-FORWARD", true],
+  ["nothing, as after a flush of the table filter", "-P FORWARD DROP", false],
+])("CNI has in the chain FORWARD %s", (_, forward, isWhole) => {
+  expect(hasRules({ nat: cniNat, forward, nftables: "" }, database)).toBe(isWhole);
+});
+
+it("another program's use of CNI says nothing about netavark's rules", () => {
+  expect(hasRules({ ...whole, nat: `${whole.nat}\n${cniNat}` }, database)).toBe(true);
 });

@@ -97,8 +97,11 @@ export function hasRules(listings: Listings, { ports }: Pick<Task, "ports">): bo
   return hasPorts && (nftables.includes("netavark") || hasIptablesJumps(listings));
 }
 
-/** Chains are no sign, because `iptables -F` keeps them. CNI may leave the chain FORWARD to firewalld, and netavark never does. */
+/**
+ * Chains are no sign, because `iptables -F` keeps them. CNI may leave the admission of containers to firewalld, but it always keeps
+ * the tenants' networks apart with iptables (plugins/meta/firewall/ingresspolicy.go in containernetworking/plugins).
+ */
 function hasIptablesJumps({ nat, forward }: Listings): boolean {
-  if (/-j CNI-/.test(nat)) return true;
+  if (/-j CNI-/.test(nat) && /-j CNI-(?:FORWARD|ISOLATION)/.test(forward)) return true;
   return /-j NETAVARK/.test(nat) && /-j NETAVARK_FORWARD/.test(forward);
 }
