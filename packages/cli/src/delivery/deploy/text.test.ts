@@ -3,7 +3,7 @@ import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/int
 import { takenAlongBy } from "@aether/core/internal/delivery/deployment/joint-rollback";
 import { rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
 import { causesFirst, progressLines } from "./follow.ts";
-import { planLines, scaledText, stateText, stuckText } from "./text.ts";
+import { nextText, planLines, scaledText, stateText, stuckText } from "./text.ts";
 
 it("a plan names a change of the count", () => {
   const web = { name: "web", action: "release", deployment: "web.2", changes: [], total: 1, rollout: rolloutOf() } as const;
@@ -69,4 +69,9 @@ it("progress says what a shift and a hold wait for", () => {
   const next = progressLines(true);
   expect(next([at("web.1", "shifting")], () => undefined)).toMatch(/: it waits for the entrances$/);
   expect(next([{ ...at("web.1", "holding"), since: 1_000, until: 6_000 }], () => undefined)).toBe("web.1 has 100%, for 5.0 s");
+});
+
+it("a suspension names the remedy for a visitor who suspends each release", () => {
+  const next = nextText({ id: "web.2", state: "waiting", isSuspended: true } as DeploymentShown);
+  expect(next).toMatch(/app cancel web\.2.*app promote web\.2 --force.*trusted.*ignore_single_client/);
 });

@@ -146,7 +146,11 @@ export const instanceLine = ({ name, text }: InstanceProgress): string => `${nam
 
 /** The command that a person can type now. Undefined unless the deployment is holding, waiting or observing. */
 export function nextText({ state, waitsFor, id, isSuspended }: DeploymentSummary): string | undefined {
-  if (isSuspended) return `to go back: aether app cancel ${id}; to go on all the same: aether app promote ${id} --force`;
+  if (isSuspended)
+    return (
+      `to go back: aether app cancel ${id}; to go on all the same: aether app promote ${id} --force; ` +
+      "if one visitor suspends each release: declare your proxies as trusted, then set ignore_single_client = true in [deployment]"
+    );
   if (state === "holding") return `to end the hold: aether app complete ${id}`;
   // A paused deployment is in the state "waiting" too, so this case must come first.
   if (waitsFor === "paused") return `to go on: aether app resume ${id}`;
