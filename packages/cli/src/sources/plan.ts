@@ -23,7 +23,7 @@ import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { requireCopies } from "../delivery/deploy/copies.ts";
-import { followRoutes, warnOfClosedApplications } from "../delivery/deploy/follow-routes.ts";
+import { followRoutes, warnOfClosedApplications, warnOfUnconfirmedProtection } from "../delivery/deploy/follow-routes.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
@@ -211,6 +211,11 @@ export async function followChanges(
     await followRoutes({ connection, call, shell }, ({ application }) => applications.includes(application));
   for (const { kind, name } of declared) if (kind === "workload") await followStart(connection, name, written, call, quiet);
   const ids = changes.flatMap(({ deployments = [] }) => deployments);
-  if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");
+  try {
+    if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");
+  } finally {
+    // One application may fail while another gets its protection.
+    await warnOfUnconfirmedProtection({ connection, call, shell }, ids);
+  }
   if (applications.length > 0) await warnOfClosedApplications({ connection, call, shell }, applications);
 }

@@ -35,7 +35,7 @@ import { checkLocalArtifact, pinnedSpec, readClusterFacts, type Pins } from "../
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
-import { followUndeployedRoutes, warnOfClosedRoutes } from "./follow-routes.ts";
+import { followUndeployedRoutes, warnOfClosedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
 import { followToConclusion, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
@@ -125,7 +125,13 @@ async function followPlan(following: Following, result: Pick<DeployPlan, "servic
     return exit.done;
   }
   shell.err(`${lines}\n`);
-  return followToConclusion(following, ids, call.switched("wait") ? "end" : "rest", result);
+  const goal = call.switched("wait") ? "end" : "rest";
+  try {
+    return await followToConclusion(following, ids, goal, result);
+  } finally {
+    // A suspended release fails the command, and keeps its protection.
+    await warnOfUnconfirmedProtection(following, ids);
+  }
 }
 
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DeployPlan, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isForward } from "@aether/core/internal/delivery/deployment/transitions";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
 import { describeRouteLag } from "@aether/core/internal/delivery/routing/route-lag";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -71,9 +72,7 @@ export async function followRoutes(
       if (lag !== undefined) shell.err(`warning: ${lag}; see: aether ingress list\n`);
       listed.lagging = listed.lagging.slice(1);
     }
-    if (!listed.hasRoutes) return { ready: [] };
-    const { entrances } = await clientOf(api).entrances.list();
-    return { ready: entrances.flatMap(({ node, state }) => (state === "lost" ? node : [])) };
+    return { ready: listed.hasRoutes ? await listLostEntrances(api) : [] };
   };
   const lost = await waitFor({ what: "the entrances serve the routes", withinMs, everyMs: 250, say: note, timedOut }, () =>
     probe().catch((error: unknown) => {
@@ -86,6 +85,40 @@ export async function followRoutes(
       `warning: the entrance ${node} is lost. If it still runs, it serves its earlier routes, without a new password or allow list; ` +
         "see: aether ingress list\n",
     );
+}
+
+/**
+ * Call it after following `deployments`, which may have brought a password or an allow list. A deployment waits for no lost entrance, and
+ * may rest at a gate before it has waited for any. A failed read must not change the command's outcome.
+ */
+export async function warnOfUnconfirmedProtection(
+  { connection: { api }, call, shell }: Following,
+  deployments: readonly string[],
+): Promise<void> {
+  if (deployments.length === 0 || call.switched("detach")) return;
+  const services = deployments.map(serviceOf);
+  const readGuarded = async () => {
+    const routings = (await orNull(readRoutings(api)))?.items ?? [];
+    return routings.filter(({ service, routes }) => services.includes(service) && routes.some(isGuarded));
+  };
+  let guarded = await readGuarded();
+  if (guarded.length === 0) return;
+  if (guarded.some(({ behind }) => behind.length > 0)) {
+    await sleep(unchangedMs);
+    guarded = await readGuarded();
+  }
+  const lost = (await orNull(listLostEntrances(api))) ?? [];
+  for (const { service, behind } of guarded) {
+    const risk = `may serve earlier routes of ${service}, without a new password or allow list; see: aether ingress list`;
+    for (const node of lost) shell.err(`warning: the entrance ${node} is lost. If it still runs, it ${risk}\n`);
+    for (const node of behind) shell.err(`warning: the entrance ${node} has not confirmed the change. It ${risk}\n`);
+  }
+}
+
+/** No routing counts these as behind, though they may still serve. */
+export async function listLostEntrances(api: Api): Promise<readonly string[]> {
+  const { entrances } = await clientOf(api).entrances.list();
+  return entrances.flatMap(({ node, state }) => (state === "lost" ? node : []));
 }
 
 /**
