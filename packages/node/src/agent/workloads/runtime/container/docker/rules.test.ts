@@ -76,12 +76,14 @@ it("all rules are read twice after a change of the interfaces, and otherwise at 
 });
 
 /** Docker has a chain called DOCKER in both tables. */
-function openHostWithTables() {
+function openHostWithTables(more: Readonly<Record<string, readonly string[]>> = {}) {
   const dataDir = mkdtempSync(join(tmpdir(), "aether-rules-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const [natJump = "", ...ofFilter] = common;
   const [translation = "", admission = ""] = portOf("172.18.0.2");
   const tables: Record<string, string[]> = { filter: [...ofFilter, admission], nat: [natJump, translation] };
+  for (const [name, lines] of Object.entries(more)) tables[name] = [...(tables[name] ?? []), ...lines];
+  const containers = [containerAt("own", "aether", "172.18.0.2"), containerAt("foreign", "bridge", "172.17.0.2")];
   const load = (input: string): void => {
     let table: string[] = [];
     for (const line of input.split("\n")) {
@@ -92,7 +94,7 @@ function openHostWithTables() {
   const rules = new DockerRules(dataDir, {
     identifyDaemon: () => "first",
     listInterfaces: () => ["docker0"],
-    listContainers: async () => [containerAt("own", "aether", "172.18.0.2")],
+    listContainers: async () => containers,
     async run(program, words, options) {
       if (program === "iptables") return tables[words[words.indexOf("-t") + 1]!]!.join("\n");
       if (program === "iptables-restore" && !words.includes("--test")) load(String(options?.input));
@@ -101,7 +103,7 @@ function openHostWithTables() {
         .join("\n");
     },
   });
-  return { tables, rules };
+  return { tables, containers, rules };
 }
 
 it.each(["filter", "nat"])("a flush of only the table %s is repaired, and no rule is doubled", async (name) => {
@@ -121,4 +123,60 @@ it("the repair of one table brings back no rule that was deleted from the other"
   Object.assign(tables, { filter: [...edited], nat: [] });
   await rules.check();
   expect([tables["filter"], tables["nat"]?.length]).toEqual([edited, 2]);
+});
+
+/** As Docker 28 writes them: integration/network/bridge/iptablesdoc in moby/moby. */
+const ownRaw = [
+  "-A PREROUTING -d 172.18.0.2/32 -i eth1 -j ACCEPT",
+  "-A PREROUTING -d 172.18.0.2/32 ! -i docker0 -j DROP",
+  "-A PREROUTING -d 127.0.0.1/32 ! -i lo -p tcp -m tcp --dport 8080 -j DROP",
+];
+const ofDocker28 = {
+  nat: [
+    "-A DOCKER -d 127.0.0.1/32 ! -i docker0 -p tcp -m tcp --dport 8080 -j DNAT --to-destination 172.18.0.2:80",
+    "-A DOCKER -d 127.0.0.1/32 ! -i docker0 -p tcp -m tcp --dport 808 -j DNAT --to-destination 172.17.0.2:80",
+  ],
+  raw: [
+    ...ownRaw,
+    "-A PREROUTING -d 172.17.0.2/32 ! -i docker0 -j DROP",
+    "-A PREROUTING -d 127.0.0.1/32 ! -i lo -p tcp -m tcp --dport 808 -j DROP",
+    "-A PREROUTING -p udp -m udp --dport 53 -j NOTRACK",
+  ],
+};
+
+it.each([[["raw"]], [["raw", "nat", "filter"]]])("after a flush of %j, one check guards Aether's ports again", async (names) => {
+  const { tables, rules } = openHostWithTables(ofDocker28);
+  await rules.check();
+  for (const name of names) tables[name] = [];
+  await rules.check();
+  expect(tables["raw"]).toEqual(ownRaw);
+  await rules.check();
+  expect(tables["raw"]).toEqual(ownRaw);
+});
+
+it("a flush of raw is repaired although a container has started since", async () => {
+  const { tables, rules } = openHostWithTables(ofDocker28);
+  await rules.check();
+  const ofNewcomer = "-A PREROUTING -d 172.18.0.9/32 ! -i docker0 -j DROP";
+  tables["raw"] = [ofNewcomer];
+  await rules.check();
+  expect(tables["raw"]).toEqual([ofNewcomer, ...ownRaw]);
+});
+
+it("no rule of raw comes back for a container that Docker still lists while it ends", async () => {
+  const { tables, rules } = openHostWithTables(ofDocker28);
+  await rules.check();
+  tables["nat"] = tables["nat"]!.filter((line) => !line.includes("172.18.0.2"));
+  tables["raw"] = [];
+  await rules.check();
+  expect(tables["raw"]).toEqual([]);
+});
+
+it("no rule of raw comes back for the successor at an address", async () => {
+  const { tables, containers, rules } = openHostWithTables(ofDocker28);
+  await rules.check();
+  containers[0] = containerAt("successor", "aether", "172.18.0.2");
+  tables["raw"] = [];
+  await rules.check();
+  expect(tables["raw"]).toEqual([]);
 });
