@@ -27,12 +27,15 @@ import { isResponding } from "../failover/volume-failover.ts";
 import { AssignVolumeJob, CancelVolumeJob, ReportVolumeJob, RequestVolumeJob, ReviewVolumeJobs } from "../job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJobStaged } from "../job/events.ts";
 import { isAllDisks } from "../job/limits.ts";
+import { parseLockHost } from "../job/lock-step.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
 import { lapsedConsentRefusal } from "./absent-node.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
 import { award, planDispatch, runsBeside } from "./dispatch.ts";
 import { drillExcess } from "./drills.ts";
+import { isDataGone } from "./gone-data.ts";
 import { recordOutcome } from "./job-outcome.ts";
 import { requestRefusal } from "./request-refusals.ts";
 import { cancellation, endJob, failure, jobId, request, reviewVolume } from "./review.ts";
@@ -69,20 +72,28 @@ function decideRequest(
  * The jobs that a new task cancels. An instance runs one job at a time, and a restore must wait neither for a dead node nor for upkeep.
  * So a restore, a rollback, and the list that precedes a restore cancel the instance's jobs on nodes that do not respond. A restore or a
  * rollback also cancels a running verification or drill. No task cancels a job that is still queued, or another restore or rollback.
+ *
+ * Nor must a restore wait for a dead host's lock, which can hold up a scheduled backup for 30 minutes. So it cancels one that waits for a lock.
+ * If the volume's data is gone, the restore and its list cancel any scheduled backup or upkeep: that may wait for the slot of a blocked job.
  */
 export function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
   if (!replacesData(newTask) && newTask.kind !== "list" && newTask.kind !== "read") return [];
   const instance = parentOf(volume);
   const openJobs = world.by(volumeJobs, "instance", instance);
+  const stored = world.get(volumes, volume);
+  const isLost = stored !== undefined && isDataGone(world, stored);
   return openJobs.filter(({ row: job }) => {
     const isQueued = job.node === null;
     if (isQueued || replacesData(job.task) || job.cancelling) return false;
     if (!isResponding(world, job.node)) return true;
     if (runsBeside(world, newTask, job)) return false;
+    const isScheduledBackup = job.task.kind === "backup" && job.dueAt !== null;
+    if (isLost && (isScheduledBackup || "upkeep" in job.task)) return true;
     // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.
     const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
     const isRestore = replacesData(newTask) || readsDefinition;
-    return isRestore && ["verify", "drill"].includes(job.task.kind);
+    const waitsForLock = parseLockHost(job.report?.progress.step ?? "") !== undefined;
+    return isRestore && (["verify", "drill"].includes(job.task.kind) || (isScheduledBackup && waitsForLock));
   });
 }
 
