@@ -58,6 +58,13 @@ describe("aether cluster apply", () => {
     expect((await ask<ClusterAnswer>("/v1/cluster")).configurationIndex).toBeUndefined();
   });
 
+  it("warns of a remote that takes no backup, and still applies the file", async () => {
+    write(`[backup]\nremote = "${join(operator.file, "no-folder.git")}"\n`);
+    const applied = await operator.run("cluster", "apply", "--config", changed, "--yes");
+    expect(applied.code, applied.stderr).toBe(exit.done);
+    expect(applied.stderr).toMatch(/warning: backups do not reach the remote: .*no-folder\.git.*aether backup push/s);
+  });
+
   it("turns on pushed backups at once, with a token that only the members have, and restarts nobody", async () => {
     execFileSync("git", ["init", "--bare", "--quiet", "--initial-branch=main", remote]);
     write(
@@ -67,6 +74,7 @@ describe("aether cluster apply", () => {
     const env = { AETHER_SECRET_BACKUP_TOKEN: "a-token-of-nobody" };
     const applied = await operator.begin(["cluster", "apply", "--config", changed, "--yes", "-o", "json"], env).ended;
     expect(applied.code, applied.stderr).toBe(exit.done);
+    expect(applied.stderr).not.toContain("warning:");
     expect(JSON.parse(applied.stdout)).toMatchObject({ restarted: [], away: [], renewed: ["n1", "n2", "n3"] });
     await operator.run("settings", "set", "app/a", "1");
     await expect.poll(async () => (await ask<BackupsAnswer>("/v1/backups")).pushed?.remote, { timeout: 60_000 }).toBe(remote);

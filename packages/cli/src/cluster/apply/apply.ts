@@ -26,6 +26,7 @@ import { updateAgents, updateJournal, withJournalLock } from "./journal-update.t
 import { restartForConfiguration, wantsRestart } from "./restarts.ts";
 import { stepsTo } from "./steps.ts";
 import { handOutToken, withToken } from "./backup-token.ts";
+import { tryChangedRemote } from "./first-push.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
@@ -52,7 +53,9 @@ export const run: Run = async (call, shell) => {
     const work = () => apply(applying, call);
     const done = await (call.switched("dry-run") ? work() : withJournalLock(shell.home, plan.name, work));
     if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
+    const remoteWarning = call.switched("dry-run") ? "" : await tryChangedRemote(applying, done);
     progress.end();
+    shell.err(remoteWarning);
     const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
     printResult(
       call,

@@ -13,7 +13,7 @@ import { withMembers, type Applying } from "./applying.ts";
  */
 export async function handOutToken(a: Applying, wanted: readonly Difference[]): Promise<readonly string[]> {
   const { backupToken: found } = await withToken(a, wanted);
-  if (found === "elsewhere" || (found === null && !isConcerned(wanted))) return [];
+  if (found === "elsewhere" || (found === null && !isRemoteChanged(wanted))) return [];
   const remote = a.plan.settings.backup?.remote;
   const body = { token: found === null ? null : reveal(found), ...(remote != null && { remote }) };
   const given = await withMembers(a, async (api, name) => {
@@ -23,11 +23,14 @@ export async function handOutToken(a: Applying, wanted: readonly Difference[]): 
   return given.flat();
 }
 
-const isConcerned = (wanted: readonly Difference[]): boolean => wanted.some(({ key }) => key.startsWith("backup.remote"));
+export const isRemoteChanged = (wanted: readonly Pick<Difference, "key">[]): boolean =>
+  wanted.some(({ key }) => key.startsWith("backup.remote"));
 
 /** With the token of a changed remote. This computer keeps it for new members, who must not get the old remote's. */
 export const withToken = async (a: Applying, wanted: readonly Difference[]): Promise<Applying["secrets"]> =>
-  a.secrets.backupToken === "elsewhere" && isConcerned(wanted) ? { ...a.secrets, backupToken: await fromProvider(a) } : a.secrets;
+  a.secrets.backupToken === "elsewhere" && isRemoteChanged(wanted)
+    ? { ...a.secrets, backupToken: await fromProvider(a) }
+    : a.secrets;
 
 async function fromProvider({ plan, shell }: Applying): Promise<Redacted | null> {
   const folder = clusterFolder(shell.home, plan.name);
