@@ -4,6 +4,7 @@ import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { FencingSet } from "../../fencing/levels/events.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
+import { VolumeJobEnded, VolumeJobRequested } from "../../storage/job/events.ts";
 import { VolumeBound, VolumeDeletionOrdered, VolumeUsed } from "../../storage/volume/events.ts";
 import { initialise, memberOf, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
@@ -96,6 +97,21 @@ it("names the volumes with data that have no backup", () => {
     VolumeDeletionOrdered.of("db.0.deleted", {}),
   ]);
   expect(lacks(bench, "backups-of-volumes")).toEqual(["volumes without a backup: db.0.data"]);
+});
+
+it("names the volumes whose newest backup has gone to their own disk", () => {
+  const bench = clusterOnHosts();
+  bench.world.apply([VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: MiB, tenant: null })]);
+  const backup = { id: "b359aec7", bytes: 1, addedBytes: 1, consistency: "hook" } as const;
+  function backUp(job: string, found: { readonly isRepositoryLocal?: true }): readonly string[] {
+    bench.world.apply([VolumeJobRequested.of(job, { task: { kind: "backup" }, tenant: null, dueAt: null })]);
+    bench.world.apply([VolumeJobEnded.of(job, { state: "succeeded", outcome: { backup, ...found } })]);
+    return lacks(bench, "repositories");
+  }
+  expect(backUp("db.0.data.0000000a", { isRepositoryLocal: true })).toEqual([
+    "volumes whose backups are on the same disk or node, and would be lost with them: db.0.data",
+  ]);
+  expect(backUp("db.0.data.0000000b", {})).toEqual([]);
 });
 
 it("names the nodes whose singletons would wait for a person, until levels are declared", () => {

@@ -6,6 +6,7 @@ import { backupsOf } from "../../cluster/backup-job/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { findNewestBackupOutcome } from "../../storage/backup/hook-warning.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";
@@ -25,6 +26,7 @@ const namesMax = 3;
 const items: readonly (readonly [find: (world: World) => string | null, section: string])[] = [
   [findLocalBackups, "docs/handbook/production.md#backups-of-the-cluster"],
   [findVolumesWithoutBackup, "docs/handbook/production.md#backups-of-volumes"],
+  [findLocalRepositories, "docs/handbook/backups.md#repositories"],
   [findMissingDrill, "docs/handbook/production.md#the-drill"],
   [findUnfencedNodes, "docs/handbook/production.md#fencing"],
   [findMissingReceivers, "docs/handbook/production.md#alerts"],
@@ -56,6 +58,15 @@ export function findVolumesWithoutBackup(world: World): string | null {
     if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(volumeFullName(world, volume.id));
   }
   return lacking.length === 0 ? null : `volumes without a backup: ${someOf(lacking.toSorted(), namesMax)}`;
+}
+
+/** Only the node can tell whether a folder is mounted from elsewhere, and it does so with each backup. */
+function findLocalRepositories(world: World): string | null {
+  const names = [...world.all(volumes)]
+    .filter(({ id, row }) => row.wanted === "kept" && findNewestBackupOutcome(world, id)?.isRepositoryLocal === true)
+    .map(({ id }) => volumeFullName(world, id));
+  if (names.length === 0) return null;
+  return `volumes whose backups are on the same disk or node, and would be lost with them: ${someOf(names.toSorted(), namesMax)}`;
 }
 
 /** A drill that has failed has an alert of its own. */

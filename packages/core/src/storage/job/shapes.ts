@@ -238,6 +238,8 @@ export const Outcome = Schema.Struct({
   missedSets: optional(listOf(SetId, backupsListedMax)),
   /** Of a list: there is no repository at the location. Feature level 8. */
   isRepositoryMissing: optional(Schema.Literal(true)),
+  /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. Feature level 8. */
+  isRepositoryLocal: optional(Schema.Literal(true)),
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),

@@ -28,6 +28,7 @@ import { volumeIdsOf } from "../../workloads/tasks/view.ts";
 import { backUp, backupSnapshot } from "./backup.ts";
 import { runAfterHook } from "./hooks.ts";
 import { arrivingBy, writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
+import { noteLocalRepository } from "./local-repository.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
 import { fitIntoFrame } from "./outcome-size.ts";
 import { noteKeptData } from "./replaced-data.ts";
@@ -185,6 +186,7 @@ export class JobRunner {
     if (["snapshot", "remove-snapshot", "rollback"].includes(job.order.task.kind))
       await noteSnapshots(job).catch(() => undefined);
     await noteKeptData(job).catch(() => undefined);
+    await noteLocalRepository(job, this.#ports.folder.path).catch(() => undefined);
     await removeTree(runPath(this.#place)).catch(() => undefined);
     const { fault } = job.outcome;
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };

@@ -52,6 +52,11 @@ describe.skipIf(pathOf("restic") === undefined)("the new holder of an id", { tim
     expect(read()).toBe("posts");
   });
 
+  it("is told that the repository is on its own disk", async () => {
+    const { run } = await setUp();
+    expect(await run({ kind: "backup" }, of("wiki"))).toMatchObject({ isRepositoryLocal: true });
+  });
+
   it("does not get the data that was set aside for an earlier holder", async () => {
     const { path, run, read } = await setUp();
     const task = { kind: "reclaim", node: "a1", time: "20261231T054220.000Z" } as const;
