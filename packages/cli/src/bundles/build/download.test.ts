@@ -63,6 +63,17 @@ it("a part that nobody asked for is not taken for the file", async () => {
   expect((await downloader().get({ url: server.url })).digest).toBe(digest);
 });
 
+it("a part that ends before the file does is not taken for the rest", async () => {
+  const breaksOff = breaking();
+  const { url } = await serve((request, response) => {
+    if (request.headers.range === undefined) return breaksOff(request, response);
+    const start = Number(/\d+/.exec(request.headers.range)?.[0]);
+    response.writeHead(206, { "content-range": `bytes ${start}-${start + 9}/${content.length}` });
+    response.end(content.subarray(start, start + 10));
+  });
+  expect((await downloader().get({ url })).digest).toBe(digest);
+});
+
 it("the cache answers for a digest, unless its copy is damaged", async () => {
   const { url, asked } = await serve((_, response) => response.end(content));
   const { get } = downloader();

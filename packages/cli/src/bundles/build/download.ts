@@ -128,9 +128,7 @@ async function fetchOnce(request: Download, draft: Draft, { env, report }: Downl
   const ownHeaders = typeof request.headers === "function" ? await request.headers() : request.headers;
   const answer = await openFollowingRedirects(url, ownHeaders ?? {}, rangeHeaders(heldBytes, validator), env);
 
-  const isRequestedRest =
-    heldBytes > 0 && answer.statusCode === 206 && answer.headers["content-range"]?.startsWith(`bytes ${heldBytes}-`) === true;
-  if (isRequestedRest) {
+  if (isRequestedRest(answer, heldBytes)) {
     await appendAll(draft.path, withProgress(answer, heldBytes, request.url, report));
     return "resumed";
   }
@@ -140,6 +138,13 @@ async function fetchOnce(request: Download, draft: Draft, { env, report }: Downl
   await writeFile(draft.validatorPath, validatorOf(answer));
   await appendAll(draft.path, withProgress(answer, 0, request.url, report));
   return "from-start";
+}
+
+/** A server may send less than was asked for. Without a digest nothing else would notice that the file is cut short. */
+function isRequestedRest({ statusCode, headers }: OpenAnswer, heldBytes: number): boolean {
+  if (heldBytes === 0 || statusCode !== 206) return false;
+  const [, firstByte, lastByte, totalBytes] = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(headers["content-range"] ?? "") ?? [];
+  return Number(firstByte) === heldBytes && Number(lastByte) + 1 === Number(totalBytes);
 }
 
 async function sizeOrZero(path: string): Promise<number> {
