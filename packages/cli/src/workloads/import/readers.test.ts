@@ -90,6 +90,11 @@ it.each([7, 8, 9])("an OVF keeps all its disks if item %i has no InstanceID", (i
   expect(readOvf(text, "a.ovf")[0]?.disks).toHaveLength(3);
 });
 
+it("an OVF's disks stay apart if none has an InstanceID", () => {
+  const text = readFixture("vmware.ovf").replaceAll(/<rasd:InstanceID>[789]<\/rasd:InstanceID>/g, "");
+  expect(readOvf(text, "a.ovf")[0]?.disks).toHaveLength(3);
+});
+
 it.each([
   ["100_DMZ", "200_DMZ"],
   ["10.1.0.0/24", "10.2.0.0/24"],

@@ -161,6 +161,12 @@ deployment.strategy = "rolling"`;
     expect(errorsOf(`name = "shop"\n${"[[services]]\n".repeat(1_000)}`)).toEqual([expect.stringMatching(/at most 64/)]);
   });
 
+  it("shows a fault in a slice at its own line", () => {
+    const first = 'id = "a:b:1"\n[[slices]]\nartifact = "a:b:1"\n';
+    const second = '[[slices]]\nartifact = "a:c:1"\ninstnces = 2\nminAvailable = "x"\n[[slices.routes]]\npth = "/"';
+    expect(errorsOf(first + second).map((error) => Number.parseInt(error))).toEqual([6, 7, 9]);
+  });
+
   it("never throws on a mangled file, and what it accepts the leader can parse", () => {
     const seeds = [original, readFileSync(join(root, "fixtures/applications/shop/blueprint.toml"), "utf8")];
     const values = [
