@@ -10,6 +10,8 @@ import { findSplitBrainWrites } from "./testing/postgres-notes.ts";
 const patiently = { timeout: 120_000, interval: 1_000 };
 /** By default PostgreSQL waits 60 s for a silent standby, on a computer of any speed. The template waits 10 s. */
 const beforeDefaultTimeout = { timeout: 55_000, interval: 1_000 };
+/** One limit for all steps of a rejoin, whose own limits would add up to ten minutes. */
+const rejoinMsMax = 120_000;
 
 describe.skipIf(labObstacle() !== null)("PostgreSQL on three hosts", { timeout: 400_000 }, () => {
   let cluster: PostgresHosts;
@@ -42,6 +44,13 @@ describe.skipIf(labObstacle() !== null)("PostgreSQL on three hosts", { timeout: 
     }
   }
 
+  async function reconnectAndExpectRejoin(): Promise<void> {
+    await cluster.reconnect();
+    const reconnectedAt = performance.now();
+    await expectAllRowsEverywhere();
+    expect(performance.now() - reconnectedAt, "the time until all instances have all rows").toBeLessThan(rejoinMsMax);
+  }
+
   it("is deployed as aether init writes it", async () => {
     await cluster.deploy();
     await expectAllRowsEverywhere();
@@ -58,8 +67,7 @@ describe.skipIf(labObstacle() !== null)("PostgreSQL on three hosts", { timeout: 
     await expect.poll(showNodes, patiently).toMatch(/\blost\b/);
     await awaitNewWrite();
 
-    await cluster.reconnect();
-    await expectAllRowsEverywhere();
+    await reconnectAndExpectRejoin();
     expect((await cluster.awaitRoles()).primary).toBe(synchronous);
     expect(await cluster.query(primary, "SELECT count(*) FROM rows WHERE id = 'stray'")).toBe("0");
     // The writer of the host that was cut off reaches the new primary too.
@@ -71,15 +79,13 @@ describe.skipIf(labObstacle() !== null)("PostgreSQL on three hosts", { timeout: 
     const { primary, synchronous } = await cluster.awaitRoles();
     await cluster.cut(primary, synchronous);
     await awaitNewWrite(beforeDefaultTimeout);
-    await cluster.reconnect();
-    await expectAllRowsEverywhere();
+    await reconnectAndExpectRejoin();
   });
 
   it("takes writes while the synchronous standby is cut off", async () => {
     const { primary, synchronous, asynchronous } = await cluster.awaitRoles();
     await Promise.all([cluster.cut(synchronous, primary), cluster.cut(synchronous, asynchronous)]);
     await awaitNewWrite();
-    await cluster.reconnect();
-    await expectAllRowsEverywhere();
+    await reconnectAndExpectRejoin();
   });
 });
