@@ -73,6 +73,17 @@ disk=/dev/$(echo $found | cut -d/ -f4); echo 3 >/proc/sys/vm/drop_caches; ${scri
     expect(await onDisk("two", "scratch", "mount -t ext4 $disk /mnt; cat /mnt/note")).toBe("by one");
   });
 
+  it("a guest keeps a disk while it swaps to it", async () => {
+    await aether("volume", "create", "pages", "--size", "4MiB", "--driver", "qcow2");
+    await aether("volume", "attach", "pages", "one");
+    await onDisk("one", "pages", "mkswap $disk; swapon $disk");
+    const detaching = operator.begin(["volume", "detach", "pages", "--timeout", "5m"]);
+    await detaching.sees("the guest uses it as swap");
+    await onDisk("one", "pages", "swapoff $disk");
+    expect(await detaching.ended).toMatchObject({ code: 0, stdout: "pages is detached\n" });
+    await aether("volume", "remove", "pages", "--yes");
+  });
+
   it("a volume whose driver the machine's node lacks is refused", async () => {
     await aether("volume", "create", "tank", "--size", "4MiB", "--driver", "zfs");
     const refused = { code: 4, stderr: expect.stringContaining("tank is not attached: one.0 cannot take it: n1: ") };

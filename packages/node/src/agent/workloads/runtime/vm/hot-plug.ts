@@ -4,6 +4,7 @@
  */
 import { serialOf } from "@aether/core/internal/workloads/placement/machine-record";
 import { failureMessage } from "../tool.ts";
+import { refuseRawUse } from "./disk-in-use.ts";
 import { lendToEngine } from "./engine-user.ts";
 import { withMonitor, type Monitor } from "./monitor.ts";
 import { askGuestAgent, readGuestPorts } from "./qmp.ts";
@@ -62,8 +63,8 @@ export async function plugDisk(runFolder: string, disk: PluggedDisk, prepare: ()
 /** Resolves when QEMU has closed the disk. It rejects with the reason while the guest holds on to it. */
 export async function unplugDisk(runFolder: string, disk: PluggedDisk, force: boolean): Promise<void> {
   const { hasDevice, isOpen } = await withQmp(runFolder, (monitor) => inspect(monitor, disk));
-  // Linux gives up a disk when it is asked to, also under a mounted file system.
-  if (hasDevice && !force) await refuseMounted(runFolder, disk);
+  // Linux gives up a disk when it is asked to, also under a mounted file system, swap or a program that has it open.
+  if (hasDevice && !force) await refuseInUse(runFolder, disk);
   await withQmp(runFolder, async (monitor) => {
     if (hasDevice) await removeDevice(monitor, deviceOf(disk).id);
     if (isOpen) await monitor.ask("blockdev-del", { "node-name": disk.drive });
@@ -115,11 +116,12 @@ interface FileSystem {
 }
 
 /** Without a guest agent nobody can tell, and the guest's kernel alone decides. The buses besides 0 have no other disks. */
-async function refuseMounted(runFolder: string, { plug }: PluggedDisk): Promise<void> {
+async function refuseInUse(runFolder: string, { plug, volume }: PluggedDisk): Promise<void> {
   if (!(await readGuestPorts(runFolder, AbortSignal.timeout(timesMs.monitor))).hasGuestAgent) return;
   const mounts = (await askGuestAgent(runFolder, "guest-get-fsinfo", {}, AbortSignal.timeout(timesMs.guestAgent)).catch(() => {
     throw new Error("the guest agent does not say whether it is mounted");
   })) as readonly FileSystem[];
   const mount = mounts.find(({ disk }) => disk.some(({ "pci-controller": at }) => at?.slot === plug.slot && at.bus > 0));
   if (mount !== undefined) throw new Error(`the guest has it mounted at ${mount.mountpoint}`);
+  await refuseRawUse(runFolder, serialOf(volume));
 }
