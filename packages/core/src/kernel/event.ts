@@ -8,6 +8,9 @@ export interface Identity {
   readonly name: string;
   readonly role: Role;
 }
+
+/** Fences, receipts and the controllers' commands come from members and agents. */
+export const isClusterItself = ({ role }: Identity): boolean => role === "member" || role === "agent";
 export const roles = ["member", "agent", "operator", "viewer"] as const;
 export type Role = (typeof roles)[number];
 

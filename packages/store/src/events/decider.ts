@@ -8,7 +8,13 @@
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
-import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";
+import {
+  isClusterItself,
+  nameAtLevel,
+  type DomainEvent,
+  type EntryPayload,
+  type RecordedRequest,
+} from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -260,6 +266,10 @@ export class Decider {
       done(this.refused(reject("too_large", `${command.type} makes an ${error.message}`, "make it smaller or split it")));
       return;
     }
+    if (this.flight.bytes + bytes.length > clientBytesMax && !isClusterItself(actor)) {
+      done(this.refused(toRejection("uncommittedQuota")));
+      return;
+    }
     const expands = made.events.some((event) => this.expandsToOthers(event));
     const outcome = (this.port as ConsensusPort).propose([bytes]);
     if (!outcome.ok) {
@@ -273,6 +283,7 @@ export class Decider {
     const pending: Pending = {
       index: outcome.first,
       term: outcome.term,
+      bytes: bytes.length,
       noun: noun.name,
       id: command.id,
       version,
@@ -352,6 +363,9 @@ export class Decider {
 /** Every member remembers client, request id and answer of a great many requests: they have to stay small. */
 const requestCharsMax = 512;
 const answerBytesMax = 4 * 1024;
+
+/** Consensus takes 64 MiB of entries that are not applied yet. Clients leave a quarter of that for fences and receipts. */
+const clientBytesMax = 48 * 1024 * 1024;
 
 const deposed = reject(
   "no_leader",

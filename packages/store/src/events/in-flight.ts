@@ -11,6 +11,8 @@ import type { Answer } from "../types.ts";
 export interface Pending {
   readonly index: Index;
   readonly term: Term;
+  /** The size of the entry. */
+  readonly bytes: number;
   /** The thing that the command names. `version` is the version that it will have after this entry. */
   readonly noun: string;
   readonly id: string;
@@ -49,6 +51,8 @@ export class InFlight {
   private readonly leader: () => NodeId;
   /** How many callers wait, retries included. */
   callers = 0;
+  /** The size of the entries in flight, without the orphans. */
+  bytes = 0;
 
   constructor(leader: () => NodeId) {
     this.leader = leader;
@@ -67,6 +71,7 @@ export class InFlight {
     invariant(p.index > this.lastIndex, "own entries get ascending indexes");
     this.queue.push(p);
     this.callers += p.callers.length;
+    this.bytes += p.bytes;
     if (p.request === null) return;
     const ofClient = this.requests.get(p.request.client) ?? new Map<string, Pending>();
     this.requests.set(p.request.client, ofClient.set(p.request.id, p));
@@ -93,6 +98,7 @@ export class InFlight {
     if (next === undefined || next.index > index) return null;
     invariant(next.index === index && next.term === term, "a leader's own entries are applied as it proposed them");
     this.head++;
+    this.bytes -= next.bytes;
     // Taken entries are dropped in bulk, once they make up more than half of the queue. They hold their events and callers until then.
     if (this.head * 2 > this.queue.length) {
       this.queue = this.queue.slice(this.head);
@@ -113,6 +119,7 @@ export class InFlight {
     }
     this.queue = [];
     this.head = 0;
+    this.bytes = 0;
   }
 
   /** Whether an entry in flight, other than an orphan, lies in this range of indexes and has this term. */

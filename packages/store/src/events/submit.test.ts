@@ -91,6 +91,19 @@ describe("a command on the leader", () => {
     expect(answers.map((a) => a.length)).toEqual([1, 1, 1, 1]);
   });
 
+  it("of a client waits when large entries are in flight, and that of an agent does not", async () => {
+    await leading();
+    member.auto = false;
+    const note = "x".repeat(1_000_000);
+    const answers = Array.from({ length: 60 }, (_, n) => later(fill(`b${n}`, n, { note })));
+    expect(answers.flat().map(reasonOf)).toEqual(Array.from({ length: 10 }, () => "overloaded"));
+
+    const ofAgent = member.ask(fill("a", 1, { note }), null, { name: "n1", role: "agent" });
+    member.commit();
+    expect(reasonOf(await ofAgent)).toBe("ok");
+    expect(later(fill("c", 1, { note }))).toEqual([]);
+  });
+
   it("that makes more than 1 MiB is refused before anything is proposed", async () => {
     await leading();
     const last = member.log.last().index;

@@ -2,7 +2,6 @@
  * Serves the commands of a member's callers in turn, so that one caller's burst delays nobody else. Each caller's commands begin in their
  * order. See docs/internals/cluster/event-store.md.
  */
-import type { Identity } from "@aether/core/internal/kernel/event";
 import type { Clock, Role } from "@aether/raft/internal/types";
 
 /** Begins a command, and calls `release` once when that command has its answer. */
@@ -25,9 +24,6 @@ export const windows = {
 
 /** After so much work, commands wait for the next turn of the event loop: thousands of costly ones would hold up the heartbeats. */
 const turnMs = 20;
-
-/** Fences, receipts and the controllers' commands come from members and agents. */
-export const isClusterItself = ({ role }: Identity): boolean => role === "member" || role === "agent";
 
 interface Queue extends Caller {
   readonly waiting: Work[];

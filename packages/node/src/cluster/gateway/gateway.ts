@@ -6,10 +6,11 @@
 import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
+import { isClusterItself } from "@aether/core/internal/kernel/event";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { Clock, Index, NodeId } from "@aether/raft/internal/types";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
-import { CallerTurns, isClusterItself, type Work } from "./caller-turns.ts";
+import { CallerTurns, type Work } from "./caller-turns.ts";
 
 /** The way to the leader, over this member's own stream connection. */
 export interface LeaderLink {

@@ -5,7 +5,7 @@
  */
 import { frameKinds, streamInFlightMax, type HelloFrame, type ServerFrame } from "@aether/core/internal/api/stream-frames";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
-import { roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
+import { isClusterItself, roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { Broken } from "@aether/raft/internal/errors";
@@ -13,7 +13,7 @@ import { readTurns } from "@aether/store/internal/turns";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { Packr } from "msgpackr";
 import { byName } from "@aether/core/internal/kernel/world";
-import { CallerTurns, isClusterItself, type Caller } from "./caller-turns.ts";
+import { CallerTurns, type Caller } from "./caller-turns.ts";
 import type { Gateway } from "./gateway.ts";
 
 /** Largest message taken from a client, bytes. */
