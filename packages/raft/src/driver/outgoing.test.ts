@@ -37,6 +37,20 @@ describe("what only tells the commit index", () => {
     expect(left()).toEqual([]);
   });
 
+  it("leaves no timer behind when it is dropped", () => {
+    let timers = 0;
+    const after = () => {
+      timers += 1;
+      return () => void (timers -= 1);
+    };
+    const outgoing = new Outgoing({ send: () => undefined }, { ...makeManualClock(), after });
+    outgoing.send([told(2, 8), told(3, 8)]);
+    outgoing.send([append(2, 9, 8)]);
+    expect(timers).toBe(1);
+    outgoing.send([append(3, 9, 8)]);
+    expect(timers).toBe(0);
+  });
+
   it("leaves by itself after 2 ms when nothing follows, the newest word for each follower, once", async () => {
     const { clock, outgoing, left } = setUp();
     outgoing.send([told(2, 8), told(3, 8)]);

@@ -33,8 +33,9 @@ export class Outgoing {
     const urgent = envelopes.some(isEmptyAppend) ? envelopes.filter((e) => !isEmptyAppend(e)) : envelopes;
     for (const e of urgent) if (this.#held.size > 0 && supersedes(e, this.#held.get(e.to)?.envelope)) this.#held.delete(e.to);
     if (urgent.length > 0) this.#transport.send(urgent);
-    if (urgent === envelopes) return;
-    for (const e of envelopes) if (isEmptyAppend(e)) this.#hold(e);
+    if (urgent !== envelopes) for (const e of envelopes) if (isEmptyAppend(e)) this.#hold(e);
+    // A timer with nothing to send would wake the leader in the middle of each commit of a lone writer.
+    if (this.#held.size === 0) this.#stopTimer();
   }
 
   /** Sends all that is held. Called before a membership change, so that a removed member learns of it while it is still a peer. */
@@ -44,6 +45,10 @@ export class Outgoing {
 
   stop(): void {
     this.#held.clear();
+    this.#stopTimer();
+  }
+
+  #stopTimer(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
   }
