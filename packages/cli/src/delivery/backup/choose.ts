@@ -25,7 +25,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
       named === undefined
         ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
         : `backup ${printable(named.slice(0, 70))} of ${name}`;
-    const hint = `see: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
+    const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
     throw new Failure(exit.notFound, `the repository has no ${which}`, hint);
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
