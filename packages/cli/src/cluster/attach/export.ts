@@ -21,7 +21,9 @@ export const run: Run = async (call, shell) => {
     shell.err("note: read each power_command and bundle before you apply this file: they are used on your computer\n");
   const text = renderClusterFile({ ...cluster, configuration: await withUnlistedHosts(cluster, shell.home) });
   if (text.includes("${"))
-    shell.err("note: read each ${…} and the addresses beside it before you apply this file: your computer fills in the values\n");
+    shell.err(
+      "note: your computer fills in each ${…} when you apply this file, so check that you trust the address which gets that value\n",
+    );
   printResult(call, shell, { name: cluster.name, index: cluster.index, text }, text.trimEnd());
   return exit.done;
 };

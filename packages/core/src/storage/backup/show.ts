@@ -1,7 +1,7 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
-import { isOpen, type VolumeJob } from "../job/state.ts";
+import { isOpen, jobsOfSet, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { explainMisdated } from "./dates.ts";
 import { planDispatch } from "./dispatch.ts";
@@ -39,7 +39,8 @@ const othersText = "its data is ready, and that of the other volumes is not";
 function explainWait(world: World, job: VolumeJob): string | null {
   const { state, node } = job.row;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
-  const awaitsOthers = job.row.set !== undefined && job.row.set.passed === undefined && !hasSilentUser(world, job);
+  const hasOthers = job.row.set !== undefined && jobsOfSet(world, job).length > 1;
+  const awaitsOthers = hasOthers && job.row.set?.passed === undefined && !hasSilentUser(world, job);
   if (state === "staged") return awaitsOthers ? othersText : swapObstacle(world, job);
   if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;
   const dispatch = planDispatch(world, job);

@@ -69,9 +69,9 @@ export function checkCgroups(dataDir: string): Finding {
   if (lackOfUnified() !== null)
     return { state: "warning", found: `${found}: cgroup v1`, remedy: bootWith("systemd.unified_cgroup_hierarchy=1") };
   const offered = ownHost.read("/sys/fs/cgroup/cgroup.controllers").split(/\s/);
-  const missing = unenforced.find((controller) => !offered.includes(controller));
-  if (missing !== undefined)
-    return { state: "warning", found: `${found}: the controller is off`, remedy: bootWith(`cgroup_enable=${missing}`) };
+  const options = unenforced.filter((controller) => !offered.includes(controller)).map((name) => `cgroup_enable=${name}`);
+  if (options.length > 0)
+    return { state: "warning", found: `${found}: the controller is off`, remedy: bootWith(options.join(" ")) };
   return { state: "warning", found, remedy: "run the agent as root, or in a systemd unit with Delegate=yes" };
 }
 
