@@ -19,7 +19,7 @@ export async function refuseRawUse(runFolder: string, serial: string): Promise<v
   const exitCode = await runScript(runFolder, serial).catch((error: unknown) => {
     // Windows has no /bin/sh, and some distributions forbid guest-exec. Such a guest could otherwise never give up a disk.
     if (errorText(error).startsWith("guest-exec was refused")) return 0;
-    throw new Error("the guest agent does not say whether it is in use", { cause: error });
+    throw new Error("the guest agent does not say whether it is in use; --force detaches it all the same", { cause: error });
   });
   const refusal = refusals.get(exitCode);
   if (refusal !== undefined) throw new Error(refusal);

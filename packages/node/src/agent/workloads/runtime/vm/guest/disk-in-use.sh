@@ -4,11 +4,13 @@
 serial=$1
 root=${2-}
 
+# The links are only read. Following them could hang on a file server.
+# shellcheck disable=SC2010 # The find of busybox has no -lname.
+open_devices=$(ls -l "$root"/proc/[0-9]*/fd 2>/dev/null | grep -o ' -> /dev/.*')
+
 check_device() {
   if grep -q "^/dev/$1[[:space:]]" "$root/proc/swaps"; then exit 10; fi
-  # The links are only read. Following them could hang on a file server.
-  # shellcheck disable=SC2010 # The find of busybox has no -lname.
-  if ls -l "$root"/proc/[0-9]*/fd 2>/dev/null | grep -q " -> /dev/$1\$"; then exit 11; fi
+  if echo "$open_devices" | grep -qxF " -> /dev/$1"; then exit 11; fi
   for holder in "$root/sys/class/block/$1"/holders/*; do
     if [ -e "$holder" ]; then check_device "${holder##*/}"; fi
   done
