@@ -41,7 +41,6 @@ import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./generated-secrets.ts";
 import { keepingTerms, whyNotKept } from "./replaced-data.ts";
 import { keptCopyRefusal } from "./set-aside.ts";
-import { withRecentBackupsKept } from "./recent-backups.ts";
 import { catalogOf } from "./state.ts";
 import {
   borrowsClusterSecrets,
@@ -203,8 +202,7 @@ function findInitialisingJob(world: World, volume: string): VolumeJob | undefine
 export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
   const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const rules = policyFor(world, volume, task, node);
-  const policy = withHooksOnce(world, job, withRecentBackupsKept(world, job, rules));
+  const policy = withHooksOnce(world, job, policyFor(world, volume, task, node));
   const scheduled =
     task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);

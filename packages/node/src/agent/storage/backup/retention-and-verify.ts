@@ -7,6 +7,10 @@ import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, t
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 
+const recentMs = 24 * 3_600_000;
+/** A schedule of every few minutes must not fill the repository. */
+const recentBackupsMax = 10;
+
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
@@ -41,10 +45,22 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const rules = Object.entries(policy.keep).flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
   if (isUpkeep && rules.length > 0) {
     job.say({ step: "removing old backups" });
-    const scope = retentionScope(job.order, await restic.list(...own), from);
-    if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, "--prune"]);
+    const stored = await restic.list(...own);
+    const scope = retentionScope(job.order, stored, from);
+    const recent = recentBackupsRule(job.order, stored);
+    if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, ...recent, "--prune"]);
   }
   job.outcome.backups = listed(backupsFor(job.order, await restic.list(), from));
+}
+
+/**
+ * The rule `keep_daily` keeps only the last backup of a day. So a backup "to be safe" after a mistake would remove the night's good one,
+ * and a backup after a release would remove the one from before it. Unless the policy has its own `keep_last`, recent backups stay.
+ */
+function recentBackupsRule({ policy, at }: JobOrder, stored: readonly Stored[]): readonly string[] {
+  const recent = stored.filter((backup) => backup.at > at - recentMs && backup.at <= at);
+  if (policy.keep.last !== undefined || recent.length === 0) return [];
+  return ["--keep-last", String(Math.min(recent.length, recentBackupsMax))];
 }
 
 /**

@@ -290,4 +290,21 @@ for line in sys.stdin: page[0] = ord(line[0]); print(flush=True)`;
     const unreported = await made(now - 500);
     expect(await upkeep({ lastBackup: good.id })).toMatchObject([good, unreported, misdated]);
   });
+
+  it("removes no earlier one of the last 24 hours, unless the policy says how many stay", async () => {
+    const node = await setUp("folder");
+    fs.writeFileSync(join(node.data, "file"), "");
+    const now = Date.UTC(2020, 5, 2, 12);
+    const made = async (hoursAgo: number) => ({ id: (await node.backUp({ at: now - hoursAgo * 3_600_000 })).backup?.id ?? "" });
+    const upkeep = async (keep: object) => {
+      const policy = { ...defaultBackupPolicy, keep };
+      return (await node.start({ kind: "verify", upkeep: true }, { at: now, policy }).outcome).backups;
+    };
+    await made(30);
+    const yesterday = await made(26);
+    const atNight = await made(9);
+    const afterMistake = await made(1);
+    expect(await upkeep({ daily: 7 })).toMatchObject([yesterday, atNight, afterMistake]);
+    expect(await upkeep({ daily: 7, last: 1 })).toMatchObject([yesterday, afterMistake]);
+  });
 });
