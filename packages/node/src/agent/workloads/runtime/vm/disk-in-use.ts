@@ -1,9 +1,8 @@
 /** Asks a Linux guest whether it uses a disk without a mount. The guest agent has no command for that, so it runs a script. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isRecord } from "@aether/core/internal/kernel/json";
-import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { askGuestAgent } from "./qmp.ts";
+import { askGuestAgent, GuestRefusal } from "./qmp.ts";
 
 const script = embed(import.meta.url, "./guest/disk-in-use.sh");
 
@@ -18,7 +17,7 @@ const timesMs = { script: 30_000, poll: 100 };
 export async function refuseRawUse(runFolder: string, serial: string): Promise<void> {
   const exitCode = await runScript(runFolder, serial).catch((error: unknown) => {
     // Windows has no /bin/sh, and some distributions forbid guest-exec. Such a guest could otherwise never give up a disk.
-    if (errorText(error).startsWith("guest-exec was refused")) return 0;
+    if (error instanceof GuestRefusal && error.command === "guest-exec") return 0;
     throw new Error("the guest agent does not say whether it is in use; --force detaches it all the same", { cause: error });
   });
   const refusal = refusals.get(exitCode);

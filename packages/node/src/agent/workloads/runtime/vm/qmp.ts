@@ -7,6 +7,16 @@ import { withMonitor } from "./monitor.ts";
 export const askMonitor = (runFolder: string, command: string, signal: AbortSignal, parameters = {}): Promise<unknown> =>
   withMonitor(runFolder, "qmp", signal, (monitor) => monitor.ask(command, parameters));
 
+/** The guest agent has answered a command with an error. */
+export class GuestRefusal extends Error {
+  readonly command: string;
+
+  constructor(command: string, description: string) {
+    super(`${command} was refused: ${description}`);
+    this.command = command;
+  }
+}
+
 interface CharacterDevice {
   readonly label: string;
   readonly filename: string;
@@ -46,7 +56,7 @@ async function ask(channel: Channel, command: string, parameters: object): Promi
   channel.socket.write(`${JSON.stringify({ execute: command, arguments: parameters })}\n`);
   for (;;) {
     const answer = JSON.parse(await channel.line()) as { return?: unknown; error?: { desc: string } };
-    if (answer.error !== undefined) throw new Error(`${command} was refused: ${answer.error.desc}`);
+    if (answer.error !== undefined) throw new GuestRefusal(command, answer.error.desc);
     if ("return" in answer) return answer.return;
   }
 }
