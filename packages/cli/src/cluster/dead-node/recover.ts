@@ -86,8 +86,8 @@ async function planVolumes(api: Api, node: string): Promise<readonly VolumeRecov
   const plan: VolumeRecovery[] = [];
   const { items } = await allItems(api, volumesRoute, {});
   for (const volume of items.filter((each) => isLostWith(node, each))) {
-    const backups = catalogs.get(volume.id)?.backups ?? [];
-    plan.push(planRecovery(volume, { backups, answeringNodes, hasReadyPeers: await hasReadyPeers(api, volume) }));
+    const { backups = [], restoredAt } = catalogs.get(volume.id) ?? {};
+    plan.push(planRecovery(volume, { backups, restoredAt, answeringNodes, hasReadyPeers: await hasReadyPeers(api, volume) }));
   }
   return plan;
 }

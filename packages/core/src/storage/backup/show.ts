@@ -1,7 +1,8 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
-import { isOpen, jobsOfSet, type VolumeJob } from "../job/state.ts";
+import type { Backup } from "../job/shapes.ts";
+import { isOpen, jobsOfSet, replacesData, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { explainMisdated } from "./dates.ts";
 import { planDispatch } from "./dispatch.ts";
@@ -59,6 +60,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
   const hookWarning = findHookWarning(world, volume);
+  const restoredAt = findRestoreAfter(backups.at(-1), jobs)?.row.requested.at;
   const stored = world.get(volumes, volume);
   const isStuck = !isResponding(world, stored?.row.node ?? "");
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
@@ -72,6 +74,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     nextSnapshotAt: next.snapshot?.at ?? null,
     jobs: open,
     ...(stored !== undefined && isDataGone(world, stored) && { isDataGone: true }),
+    ...(restoredAt !== undefined && { restoredAt }),
     problems: [
       ...failures,
       ...(hookWarning === undefined ? [] : [`its last backup may be incomplete, so no old ones are removed: ${hookWarning}`]),
@@ -81,6 +84,15 @@ export function showCatalog(world: World, volume: string): CatalogShown {
       ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`),
     ],
   };
+}
+
+/** The last restore or rollback, if it has put other data in place of that of the `newest` backup. */
+function findRestoreAfter(newest: Backup | undefined, jobs: readonly VolumeJob[]): VolumeJob | undefined {
+  const last = jobs.findLast(({ row }) => row.state === "succeeded" && replacesData(row.task));
+  if (newest === undefined || last === undefined || last.row.requested.at < newest.at) return undefined;
+  const { task } = last.row;
+  const isFromNewest = task.kind === "restore" && task.backup === newest.id;
+  return isFromNewest || task.kind === "empty" ? undefined : last;
 }
 
 function explainMissingSecrets(jobs: readonly VolumeJob[]): readonly string[] {

@@ -17,7 +17,13 @@ export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
   | { readonly kind: "replica"; readonly node: string; readonly at: number }
   /** `set`: the id under which `aether app backup list` shows it. */
-  | { readonly kind: "backup"; readonly backup: string; readonly at: number; readonly set?: string }
+  | {
+      readonly kind: "backup";
+      readonly backup: string;
+      readonly at: number;
+      readonly set?: string;
+      readonly undoesRestore?: true;
+    }
   /** Each way on gives up data that the volume's node may still have, so a person takes it by the volume's name. */
   | { readonly kind: "none"; readonly why: string; readonly command: string };
 
@@ -31,6 +37,8 @@ export interface VolumeRecovery {
 export interface Survivors {
   /** Oldest first. */
   readonly backups: readonly Pick<Backup, "id" | "at" | "set">[];
+  /** As in the volume's catalog. */
+  readonly restoredAt?: number | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
   readonly hasReadyPeers: boolean;
@@ -50,7 +58,7 @@ export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRe
 }
 
 function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: Survivors): RecoverySource {
-  const { backups, answeringNodes, hasReadyPeers } = survivors;
+  const { backups, restoredAt, answeringNodes, hasReadyPeers } = survivors;
   const otherCopies = copies.slice(1).filter(({ node }) => answeringNodes.includes(node));
   const current = otherCopies.find(({ state }) => state === "current");
   if (current !== undefined) return { kind: "copy", node: current.node };
@@ -75,7 +83,13 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
       return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
   }
   if (backup !== undefined)
-    return { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) };
+    return {
+      kind: "backup",
+      backup: backup.id,
+      at: backup.at,
+      ...(backup.set && { set: backup.set.id }),
+      ...(restoredAt !== undefined && { undoesRestore: true }),
+    };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
 }
 
@@ -102,5 +116,7 @@ export function formatRecovery({ name, source }: VolumeRecovery, now: number): s
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
   const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
   const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
-  return `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
+  const line = `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
+  if (source.kind !== "backup" || source.undoesRestore === undefined) return line;
+  return `${line}. This undoes the restore that was made since: repeat that restore afterwards`;
 }

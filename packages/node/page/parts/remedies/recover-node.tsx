@@ -64,7 +64,8 @@ async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
       ? await call<WorkloadShown>(apiPaths.workloads.get(volume.workload)).catch(nullIfNotFound)
       : null;
     const hasReadyPeers = hasReadyPeerBesides(node, workload);
-    plan.push(planRecovery(volume, { backups: (await readCatalog(id)).backups, answeringNodes, hasReadyPeers }));
+    const { backups, restoredAt } = await readCatalog(id);
+    plan.push(planRecovery(volume, { backups, restoredAt, answeringNodes, hasReadyPeers }));
   }
   return plan;
 }
