@@ -130,7 +130,9 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
 
   it("is undone as a whole", async () => {
     forgetSeen();
-    expect(await aether("app restore ring --undo --yes")).toContain("ring is restored from what they held until");
+    const said = await aether("app restore ring --undo --yes");
+    expect(said).toContain("ring is restored from what they held until");
+    expect(said).toContain("back up again: aether app backup create ring");
     expect(Math.min(...(await awaitSeen()))).toBeGreaterThan(backedUp.until);
   });
 

@@ -73,7 +73,8 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
-    return planRecovery(volume, { ...nothing, backups });
+    const { restoredAt } = await readCatalog(api, id);
+    return planRecovery(volume, { ...nothing, backups, restoredAt });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Its backups may well exist, so nothing suggests giving the data up.
@@ -113,7 +114,8 @@ export function chooseWholeBackup(
 function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): VolumeRecovery {
   const part = whole?.volumes.find(({ volume }) => volume === recovery.volume);
   if (whole === undefined || part === undefined) return recovery;
-  return { ...recovery, source: { kind: "backup", backup: part.backup, at: whole.at, set: whole.id } };
+  const newest = recovery.source.kind === "backup" ? recovery.source : undefined;
+  return { ...recovery, source: { ...newest, kind: "backup", backup: part.backup, at: whole.at, set: whole.id } };
 }
 
 /** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */

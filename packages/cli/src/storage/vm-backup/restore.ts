@@ -17,6 +17,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
+import { adviseBackup } from "../volume/backup-advice.ts";
 import { readCatalog } from "../volume/backup-api.ts";
 import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
@@ -67,11 +68,12 @@ const restoreBackup = withVmBackups(async (session) => {
     throw isNew ? await removeIfEmpty(session, workload, written.answer.job, error) : error;
   });
   if (!isDone) return;
-  const { node, outcome } = await clientOf(api).volumeBackups.job(written.answer.job);
+  const { volume: firstDisk, node, outcome } = await clientOf(api).volumeBackups.job(written.answer.job);
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${outcome.kept.whyNot}\n`);
   for (const volume of outcome.kept?.volumes ?? [])
     shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
   shell.err(formatRestoredSecrets([outcome]));
+  shell.err(await adviseBackup(api, [firstDisk], `aether workload backup create ${workload}`));
   const now = await readWorkload(api, workload);
   const words = `${workload} on ${node} is restored from ${what}`;
   if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);

@@ -6,7 +6,7 @@ import { backupsOf } from "../../cluster/backup-job/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { findNewestBackupOutcome } from "../../storage/backup/hook-warning.ts";
+import { findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";

@@ -2,7 +2,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { volumeJobs } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
-import { findHookWarning } from "./hook-warning.ts";
+import { findHookWarning } from "./newest-backup.ts";
 
 const watched = {
   backup: "backup",

@@ -50,6 +50,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { findAgentFault, planDispatch, orderOn } from "./dispatch.ts";
 import { isDrillVolume, planScheduledDrill } from "./drills.ts";
+import { findRestoreAfterBackup } from "./newest-backup.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
@@ -304,16 +305,17 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
 // Step 2: old jobs, and the catalog, which lists the volume's backups and snapshots.
 
 /**
- * The last ended jobs stay, and so does the newest of each kind however old it is, because it says whether that kind fails. The ended jobs of
- * an earlier workload of this name are all forgotten.
+ * The last ended jobs stay, and so does the newest of each kind however old it is, because it says whether that kind fails. A restore stays
+ * until a backup has its data, because the plan of a recovery names it. The ended jobs of an earlier workload of this name are all forgotten.
  */
 function forgetOldJobs({ world, volume, jobs }: Review): Events {
   const endedJobs = jobs.filter(({ row }) => !isOpen(row));
   const newestByKind = new Map(endedJobs.map((job) => [job.row.task.kind, job]));
+  const restore = endedJobs.length > endedJobsKept ? findRestoreAfterBackup(world, volume) : undefined;
   const recentJobs = [
     ...endedJobs.slice(-endedJobsKept),
     ...newestByKind.values(),
-    ...endedJobs.filter(({ row }) => isHolding(row) || row.isTorn === true),
+    ...endedJobs.filter(({ id, row }) => isHolding(row) || row.isTorn === true || id === restore?.id),
   ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   const oldJobs = endedJobs.filter((job) => !keptJobs.includes(job));

@@ -1,8 +1,7 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
-import type { Backup } from "../job/shapes.ts";
-import { isOpen, jobsOfSet, replacesData, type VolumeJob } from "../job/state.ts";
+import { isOpen, jobsOfSet, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { explainMisdated } from "./dates.ts";
 import { planDispatch } from "./dispatch.ts";
@@ -15,7 +14,7 @@ import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { isRetentionPaused } from "./owner.ts";
-import { findHookWarning } from "./hook-warning.ts";
+import { findHookWarning, findRestoreAfterBackup } from "./newest-backup.ts";
 import { isDataGone } from "./gone-data.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
@@ -60,7 +59,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
   const hookWarning = findHookWarning(world, volume);
-  const restoredAt = findRestoreAfter(backups.at(-1), jobs)?.row.requested.at;
+  const restoredAt = findRestoreAfterBackup(world, volume)?.row.requested.at;
   const stored = world.get(volumes, volume);
   const isStuck = !isResponding(world, stored?.row.node ?? "");
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
@@ -84,15 +83,6 @@ export function showCatalog(world: World, volume: string): CatalogShown {
       ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`),
     ],
   };
-}
-
-/** The last restore or rollback, if it has put other data in place of that of the `newest` backup. */
-function findRestoreAfter(newest: Backup | undefined, jobs: readonly VolumeJob[]): VolumeJob | undefined {
-  const last = jobs.findLast(({ row }) => row.state === "succeeded" && replacesData(row.task));
-  if (newest === undefined || last === undefined || last.row.requested.at < newest.at) return undefined;
-  const { task } = last.row;
-  const isFromNewest = task.kind === "restore" && task.backup === newest.id;
-  return isFromNewest || task.kind === "empty" ? undefined : last;
 }
 
 function explainMissingSecrets(jobs: readonly VolumeJob[]): readonly string[] {

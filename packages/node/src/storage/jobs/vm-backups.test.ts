@@ -1,6 +1,7 @@
 /** Backups and restores of whole machines: the real rules and controllers, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
@@ -134,6 +135,17 @@ describe("a restore in place", () => {
     await answer(m, { outcome: {} });
     await m.pass(2_000);
     expect(liveOn(m)).toEqual(["a1"]);
+  });
+
+  it("from an older backup shows in the catalog of each disk", async () => {
+    const m = await running();
+    await m.order("BackUpVm", "pc.0");
+    await answer(m, made("11111111"));
+    await answer(m, { outcome: {} });
+    await m.order("RestoreVm", "pc.0", { backup });
+    await stage(m);
+    await answer(m, { outcome: {} });
+    expect(disks.map((disk) => showCatalog(m.world, disk).restoredAt)).toEqual([expect.any(Number), expect.any(Number)]);
   });
 
   it("takes all disks to another node", async () => {
