@@ -13,6 +13,8 @@ const onDisk = [
   /(-killed|-crash|durability|durable-file|-disk|failpoints)(\.process)?\.test\.ts$/,
   /\/(kill|recover|recovery|large-restore)\.process\.test\.ts$/,
   /\/packages\/(store\/src\/log|cli\/src\/bootstrap|sim\/src\/chaos)\//,
+  // In memory a pass compares every file, and so hides what a pass by file times leaves to the checksums.
+  /\/migration\/volumes\.process\.test\.ts$/,
 ];
 
 export const needsDisk = (testFile: string): boolean => onDisk.some((pattern) => pattern.test(testFile));

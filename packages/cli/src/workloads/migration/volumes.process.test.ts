@@ -4,6 +4,7 @@ import { globSync, readFileSync, statSync, utimesSync, writeFileSync } from "nod
 import { join } from "node:path";
 import type { MoveShown } from "@aether/core/internal/migration/volume/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { mayBeInMemory } from "@aether/node/internal/agent/storage/drivers/in-memory";
 import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -105,7 +106,8 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     expect(copies()).toEqual([otherThan(from)]);
   });
 
-  it("stays where it is when a byte of its copy flips", async () => {
+  it("stays where it is when a byte of its copy flips", async ({ skip }) => {
+    skip(await mayBeInMemory(operator.folder), "in memory or on an overlay, the last pass mends the byte");
     const from = (await show()).node;
     // The instance does not end until the byte has flipped.
     writeFileSync(`${acknowledged}.hold`, "");
