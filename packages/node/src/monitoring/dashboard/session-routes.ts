@@ -12,6 +12,7 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import { objectText } from "@aether/core/internal/sources/object/object";
+import { proposalRoutes } from "@aether/core/internal/sources/proposal/routes";
 import { purposeOf, purposes } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes } from "@aether/core/internal/workloads/secret/routes";
 import type { Call } from "../../cluster/server/https-server.ts";
@@ -85,9 +86,14 @@ export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set([
   ...routeGroups.flatMap(({ name, routes }) => (buttons[name] ?? []).flatMap((key) => routes[key] ?? [])),
 ]);
 
+/** A viewer's link may bear an operator's name, for a screen on a wall. So it does not withdraw the proposals of that name. */
+export const isForSession = (route: RoutePolicy, { role }: Identity): boolean =>
+  sessionRoutes.has(route) && (role !== "viewer" || route !== proposalRoutes.routes.reject);
+
 /** What a session of this person may call, as "METHOD PATH". */
 export const listRoutes = (person: Identity, isScoped = false): string[] =>
   [...sessionRoutes]
+    .filter((route) => isForSession(route, person))
     .filter((route) => isOpenTo(route, person.role, tenantOf(person)) && (!isScoped || scopedRoutes.has(route)))
     .map(({ method, path }) => `${method} ${path}`);
 
