@@ -49,7 +49,8 @@ vi.mock(import("../agent/fencing/deadman/script.ts"), async (original) => {
     },
   };
 });
-vi.mock(import("../agent/delivery/ingress/guard.ts"), () => ({
+vi.mock(import("../agent/delivery/ingress/guard.ts"), async (original) => ({
+  ...(await original()),
   spawnGuarded: (folder: ProxyFolder, _guard: unknown, command: readonly string[]) =>
     folder.spawn("proxy", readOlder("proxy-guard.sh"), [folder.dataDir, ...command]),
 }));
