@@ -79,8 +79,9 @@ ${vendorNameServers.map((address) => `ip -n ${site.name} route add ${address} vi
   }
 }
 
+/** It logs to syslog. dnsmasq gives a log file to the user `nobody`, and would do so with this computer's /dev/null. */
 const nameServerScript = `${vendorNameServers.map((address) => `ip -n ${packageHost.name} address add ${address} dev lo`).join("\n")}
-nsenter --net=/run/netns/${packageHost.name} dnsmasq --conf-file=/dev/null --pid-file --log-facility=/dev/null --no-resolv --no-hosts \\
+nsenter --net=/run/netns/${packageHost.name} dnsmasq --conf-file=/dev/null --pid-file --no-resolv --no-hosts \\
   --local='/#/' --host-record=${packageHostName},${packageHost.address}`;
 
 const journalsScript = `systemctl --failed --no-legend
