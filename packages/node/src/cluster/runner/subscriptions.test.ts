@@ -262,3 +262,18 @@ it("a second review of the same tables in one pass is an error", async () => {
   const house = await new House().start((world, wakeup) => [1, 2].flatMap(() => reviewEach(world, wakeup, [doors], () => [])));
   expect(house.errors[0]).toContain("the subjects of door were taken twice");
 });
+
+it("a command of earlier work is not counted for a sweep that still waits for its pass", async () => {
+  const house = new House();
+  await house.run({
+    name: "sender",
+    gapMs: 1_000,
+    start({ wakeIn, submit }) {
+      wakeIn(sweepEveryMs - 100);
+      house.timers.after(sweepEveryMs + 100, () => void submit(open("receipt")));
+      return { reconcile: () => [] };
+    },
+  });
+  expect(await house.wait(sweepEveryMs)).toEqual(["receipt"]);
+  expect(house.foundBySweeps).toEqual([]);
+});

@@ -113,7 +113,7 @@ export class Worker {
       continuePass: () => this.#schedulePass(),
       submit: (command) => this.#submit(command),
       noteWork: (work) => {
-        if (this.#isAudited || controller.auditsItself === true) this.#reportWork(work);
+        if (this.#isWorkOfAudit() || controller.auditsItself === true) this.#reportWork(work);
       },
     });
     this.sweep();
@@ -218,8 +218,13 @@ export class Worker {
 
   #submit(command: Command): Promise<Answer> {
     const answer = this.#window.submit(command);
-    if (this.#isAudited) void this.#reportIfChanged(command, answer);
+    if (this.#isWorkOfAudit()) void this.#reportIfChanged(command, answer);
     return answer;
+  }
+
+  /** Until the sweep's pass begins, work can only be the end of something that an earlier pass has started. */
+  #isWorkOfAudit(): boolean {
+    return this.#isAudited && !this.#backlog.audit;
   }
 
   async #reportIfChanged(command: Command, pending: Promise<Answer>): Promise<void> {
