@@ -12,7 +12,6 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import { objectText } from "@aether/core/internal/sources/object/object";
-import { proposalRoutes } from "@aether/core/internal/sources/proposal/routes";
 import { purposeOf, purposes } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes } from "@aether/core/internal/workloads/secret/routes";
 import type { Call } from "../../cluster/server/https-server.ts";
@@ -81,19 +80,25 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
 const isViewersRead = ({ method, path, roles, raw }: (typeof allRoutes)[number]): boolean =>
   method === "GET" && path.startsWith("/v1/") && roles.includes("viewer") && (raw !== "websocket" || path.endsWith("/logs"));
 
-export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set([
+const openRoutes = [
   ...allRoutes.filter(isViewersRead),
   ...routeGroups.flatMap(({ name, routes }) => (buttons[name] ?? []).flatMap((key) => routes[key] ?? [])),
-]);
+];
 
-/** A viewer's link may bear an operator's name, for a screen on a wall. So it does not withdraw the proposals of that name. */
-export const isForSession = (route: RoutePolicy, { role }: Identity): boolean =>
-  sessionRoutes.has(route) && (role !== "viewer" || route !== proposalRoutes.routes.reject);
+export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set(openRoutes);
+
+/**
+ * A viewer's session gives no command, not even one that its role allows, such as withdrawing a proposal. Its link may bear an operator's
+ * name, for a screen on a wall.
+ */
+const viewerSessionRoutes: ReadonlySet<RoutePolicy> = new Set(openRoutes.filter((route) => route.command === undefined));
+
+export const sessionRoutesOf = ({ role }: Identity): ReadonlySet<RoutePolicy> =>
+  role === "viewer" ? viewerSessionRoutes : sessionRoutes;
 
 /** What a session of this person may call, as "METHOD PATH". */
 export const listRoutes = (person: Identity, isScoped = false): string[] =>
-  [...sessionRoutes]
-    .filter((route) => isForSession(route, person))
+  [...sessionRoutesOf(person)]
     .filter((route) => isOpenTo(route, person.role, tenantOf(person)) && (!isScoped || scopedRoutes.has(route)))
     .map(({ method, path }) => `${method} ${path}`);
 

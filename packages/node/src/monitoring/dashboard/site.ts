@@ -40,7 +40,7 @@ import {
   readToken,
   type Entry,
 } from "./browser-rules.ts";
-import { isForSession, listRoutes, refuseSession, validateSessionRequest } from "./session-routes.ts";
+import { listRoutes, refuseSession, sessionRoutesOf, validateSessionRequest } from "./session-routes.ts";
 import type { Opened, Session, Sessions } from "./sessions.ts";
 
 /** `onRequest` and `onUpgrade` carry out an admitted call of the API. `onRefused` records a refused attempt. */
@@ -151,7 +151,7 @@ export class Site {
     if ("rejected" in call) return call;
     // A token is easier to steal than a certificate's key. So a session gets only a viewer's reads and the routes behind the page's buttons.
     // Any other route is forbidden even to an operator, and that refusal does not go to `onRefused`.
-    if (!isForSession(call.route, call.caller)) return refuseSession(`${call.route.method} ${call.route.path}`);
+    if (!sessionRoutesOf(call.caller).has(call.route)) return refuseSession(`${call.route.method} ${call.route.path}`);
     this.#watch(channel, session);
     // `validate` runs once the request is decoded. It refuses a request that would reach the secrets that members use themselves.
     carryOut({ ...call, validate: (request) => validateSessionRequest(call, request) });
