@@ -145,7 +145,9 @@ describe.skipIf(!canRunGuests || !has("swtpm") || !has("restic"))(
       expect((await operator.run(...words)).stderr).toMatch(
         /the present data of pc\.0\.data [^]* replaces its disks with backup [^]*--yes/,
       );
-      expect(await aether(...words, "--yes")).toContain(`pc on ${other} is restored from backup ${backups[0]?.id}`);
+      const said = await aether(...words, "--yes");
+      expect(said).toContain(`pc on ${other} is restored from backup ${backups[0]?.id}`);
+      expect(said).toContain("back up again: aether workload backup create pc");
       expectMomentOf(backups[0], readLastRecords("pc", other));
     });
 

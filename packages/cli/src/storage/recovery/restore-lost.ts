@@ -17,6 +17,7 @@ import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { readRestoredAt } from "../volume/backup-advice.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
 import { foreignText, newerForeignText } from "../volume/backup-text.ts";
 import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
@@ -73,7 +74,7 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
-    const { restoredAt } = await readCatalog(api, id);
+    const restoredAt = await readRestoredAt(api, id);
     return planRecovery(volume, { ...nothing, backups, restoredAt });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

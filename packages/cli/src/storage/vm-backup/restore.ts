@@ -7,19 +7,16 @@ import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup
 import { secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { isReader } from "@aether/core/internal/workloads/spec/storage";
-import { clientOf, once, type Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Flag, Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { printResult } from "../../base/terminal/result.ts";
-import { followStart } from "../../workloads/workload/follow.ts";
 import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
-import { adviseBackup } from "../volume/backup-advice.ts";
+import { finishRestore, type RequestedRestore } from "../vm-snapshot/finish-restore.ts";
 import { readCatalog } from "../volume/backup-api.ts";
-import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
 import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
@@ -29,7 +26,7 @@ import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/
 
 interface Requested {
   readonly workload: string;
-  readonly written: Written & { readonly answer: { readonly job: string } };
+  readonly written: RequestedRestore;
 }
 
 export const run: Run = (call, shell) => {
@@ -52,7 +49,7 @@ function refuseOtherFlags(call: Invocation, source: string, ...options: readonly
 }
 
 const restoreBackup = withVmBackups(async (session) => {
-  const { api, call, shell, connection } = session;
+  const { call } = session;
   if ((call.text("path") ?? call.text("to")) !== undefined) return restoreFiles(session);
   refuseWrongFlags(session);
   const { workload, written, what } = await withSource(session, async (source) => {
@@ -67,18 +64,7 @@ const restoreBackup = withVmBackups(async (session) => {
   const isDone = await awaitJob({ ...session, workload }, written.answer.job).catch(async (error: unknown) => {
     throw isNew ? await removeIfEmpty(session, workload, written.answer.job, error) : error;
   });
-  if (!isDone) return;
-  const { volume: firstDisk, node, outcome } = await clientOf(api).volumeBackups.job(written.answer.job);
-  if (outcome.kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${outcome.kept.whyNot}\n`);
-  for (const volume of outcome.kept?.volumes ?? [])
-    shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
-  shell.err(formatRestoredSecrets([outcome]));
-  shell.err(await adviseBackup(api, [firstDisk], `aether workload backup create ${workload}`));
-  const now = await readWorkload(api, workload);
-  const words = `${workload} on ${node} is restored from ${what}`;
-  if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);
-  shell.err(`${words}\n`);
-  await followStart(connection, workload, written, call, shell);
+  if (isDone) await finishRestore({ ...session, workload }, written, (node) => `${workload} on ${node} is restored from ${what}`);
 });
 
 /** A new workload whose restore has failed before it got a disk is of no use, and its name is needed for the next try. */
