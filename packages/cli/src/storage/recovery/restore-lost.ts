@@ -17,7 +17,6 @@ import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { readRestoredAt } from "../volume/backup-advice.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
 import { foreignText, newerForeignText } from "../volume/backup-text.ts";
 import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
@@ -74,8 +73,7 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
-    const restoredAt = await readRestoredAt(api, id);
-    return planRecovery(volume, { ...nothing, backups, restoredAt });
+    return planRecovery(volume, { ...nothing, backups });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Its backups may well exist, so nothing suggests giving the data up.
