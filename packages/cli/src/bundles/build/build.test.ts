@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync, utimesSync } from "node:fs";
 import { join } from "node:path";
@@ -15,6 +15,7 @@ import { readSpecFiles } from "./spec-file.ts";
 import { readComponent, specHead, Workshop } from "./testing/workshop.ts";
 
 const docs = join(import.meta.dirname, "../../../../../docs");
+const hasKeygen = spawnSync("ssh-keygen", ["-?"]).error === undefined;
 const spec = (version = "1.0") => `${specHead(version)}files:\n  - {path: /opt/site, source: site}\n`;
 const site = { "gnb.yaml": spec(), "site/run": "#!/bin/sh\n".repeat(40_000), "site/data/noise": randomBytes(300_000) };
 
@@ -137,7 +138,7 @@ describe("a build", () => {
 });
 
 describe("a built bundle", () => {
-  it("is verified once enough keys have signed, also one that ssh-keygen used elsewhere", async () => {
+  it.skipIf(!hasKeygen)("is verified once enough keys have signed, also one that ssh-keygen used elsewhere", async () => {
     const shop = new Workshop(site);
     shop.write({ signers: shop.makeKey("ada") + shop.makeKey("bob") });
     const archive = await shop.build("gnb.yaml");
