@@ -19,9 +19,9 @@ export class Alarm {
     return this.#cancel !== null;
   }
 
-  /** Its time has come, and it has not rung yet. */
-  get isDue(): boolean {
-    return this.#at <= this.#clock.now();
+  /** Also true if its time has come, and it has not rung yet. */
+  isDueWithin(ms: number): boolean {
+    return this.#at <= this.#clock.now() + ms;
   }
 
   /** `Infinity` changes nothing. */

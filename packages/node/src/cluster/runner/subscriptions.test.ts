@@ -224,19 +224,23 @@ it.each([
   expect(house.foundBySweeps).toEqual(counted);
 });
 
-it("the work of a timer that is due together with the sweep is not counted", async () => {
+it.each([
+  [0, []],
+  [1, []],
+  [1_000, ["opener"]],
+])("a sweep does the work of a timer that is due %i ms later, and counts %j", async (laterMs, counted) => {
   const house = await new House().run({
     name: "opener",
     start: ({ wakeIn }) => ({
       reconcile(_wakeup, now) {
         if (now >= sweepEveryMs) return [open("front")];
-        wakeIn(sweepEveryMs - now);
+        wakeIn(sweepEveryMs + laterMs - now);
         return [];
       },
     }),
   });
   expect(await house.wait(sweepEveryMs)).toContain("front");
-  expect(house.foundBySweeps).toEqual([]);
+  expect(house.foundBySweeps).toEqual(counted);
 });
 
 it("a routine change is not listed", async () => {

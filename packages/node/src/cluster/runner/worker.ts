@@ -32,6 +32,8 @@ export interface WorkerParts {
 /** More changed things than this become a sweep. */
 export const changedMax = 10_000;
 const retryMs = [200, 10_000] as const;
+/** Controllers set monotonic timers for times of the cluster's clock, so a pass can find work due shortly before its timer rings. */
+const clockSlackMs = 100;
 
 /** What a controller has not dealt with yet. */
 class Backlog {
@@ -185,7 +187,7 @@ export class Worker {
     this.#woken = false;
     this.#notBefore = timers.now() + (this.controller.gapMs ?? 0);
     // The pass will do the work of the controller's own timer, which nobody has missed.
-    if (this.#alarms.asked.isDue) this.#isAudited = false;
+    if (this.#alarms.asked.isDueWithin(clockSlackMs)) this.#isAudited = false;
     const isSweep = backlog.sweep || backlog.audit;
     this.#reads.beginPass(isSweep);
     if (isSweep) this.#alarms.sweep.clear();
