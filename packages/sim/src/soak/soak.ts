@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunReport } from "../run-report.ts";
 import type { RunOptions } from "../plan/plan.ts";
+import { watchForHang } from "./hang-watch.ts";
 import type { BrokenRun, SoakRecord } from "./record.ts";
 import { sumCounts } from "../counts.ts";
 import { givenFlags, type RunFlags } from "../plan/run-flags.ts";
@@ -18,10 +19,7 @@ export interface SoakOptions extends RunFlags {
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
-/**
- * A run takes well under a second on a quiet machine. After this many seconds it is taken to hang. The seconds are counted by a
- * timer, not read from a clock, so that time in which this process was stopped, or its machine slept, does not count.
- */
+/** The longest runs, those of everything at once, take about a minute of a core. After this many seconds a run is taken to hang. */
 const runSeconds = 300;
 /** Even with `keepGoing`, a soak begins no further run once this many have broken a rule. */
 const brokenMax = 100;
@@ -152,16 +150,12 @@ export class Soak {
 function ask(worker: Worker, simulation: RunOptions): Promise<RunReport | Error> {
   return new Promise((resolve) => {
     const end = (what: RunReport | Error): void => {
-      clearInterval(patience);
+      endWatch();
       worker.off("message", end).off("error", end).off("exit", exited);
       resolve(what);
     };
     const exited = (code: number): void => end(new Error(`the worker ended with code ${code}`));
-    let seconds = 0;
-    const patience = setInterval(() => {
-      seconds += 1;
-      if (seconds === runSeconds) end(new Error(`no end within ${runSeconds} s`));
-    }, 1_000);
+    const endWatch = watchForHang(worker, runSeconds * 1_000, () => end(new Error(`no end within ${runSeconds} s`)));
     worker.on("message", end).on("error", end).on("exit", exited);
     worker.postMessage(simulation, []);
   });
