@@ -19,7 +19,7 @@ export interface SoakOptions extends RunFlags {
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
-/** The longest runs, those of everything at once, take about a minute of a core. After this many seconds a run is taken to hang. */
+/** A run of everything at once, the longest kind, takes about 15 s of a core. After this many seconds a run is taken to hang. */
 const runSeconds = 300;
 /** Even with `keepGoing`, a soak begins no further run once this many have broken a rule. */
 const brokenMax = 100;
