@@ -20,13 +20,13 @@ export function watchForHang(worker: Worker, limitMs: number, onHang: () => void
     isWatching = false;
     clearInterval(timer);
   };
-  const judge = (spentMs: number): void => {
+  const evaluate = (spentMs: number): void => {
     spentAtStartMs ??= spentMs;
     if (!isWatching || spentMs - spentAtStartMs < limitMs) return;
     stop();
     onHang();
   };
   // A worker that has not started yet, or has ended, tells no times.
-  const timer = setInterval(() => void readSpentMs(worker).then(judge, () => undefined), checkMs);
+  const timer = setInterval(() => void readSpentMs(worker).then(evaluate, () => undefined), checkMs);
   return stop;
 }
