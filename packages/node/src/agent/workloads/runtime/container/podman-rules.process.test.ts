@@ -9,7 +9,12 @@ import { makeRunFolder } from "../launcher.ts";
 import { PodmanRules } from "./podman-rules.ts";
 import { pidFile } from "./podman.ts";
 
-const wholeRules = "--dport 25432 -j NETAVARK_FORWARD";
+/** This process stands in for the container, so the rules are for any address. */
+const wholeRules = [
+  "-A POSTROUTING -s 0.0.0.0/0 -j NETAVARK-1D8721804F16F",
+  "-A NETAVARK-HOSTPORT-DNAT -p tcp --dport 25432 -j NETAVARK-DN-1",
+  "-A NETAVARK_FORWARD -s 0.0.0.0/0 -j ACCEPT",
+].join("\n");
 
 /** A node with one container, whose rules are gone. `restored` is what iptables lists after a reload. */
 function flushedNode(restored: string) {
@@ -18,7 +23,7 @@ function flushedNode(restored: string) {
   const runFolder = makeRunFolder(task);
   writeFileSync(pidFile(task), String(process.pid));
   const scripts = {
-    podman: `rm podman.fails && exit 1; echo "$*" >>reloads; echo ${restored} >rules`,
+    podman: `rm podman.fails && exit 1; echo "$*" >>reloads; echo "${restored}" >rules`,
     iptables: "rm iptables.fails && exit 1; cat rules",
     nft: "exit 1",
   };

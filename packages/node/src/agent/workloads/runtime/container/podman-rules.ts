@@ -4,8 +4,8 @@
  */
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
-import { runTool } from "../tool.ts";
 import { chooseEngine } from "./engine-choice.ts";
+import { hasRules, readAddresses, readRules, type Listings } from "./podman-firewall.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
 import { isInEngineNetwork } from "../own-interface.ts";
@@ -15,14 +15,6 @@ interface Container {
   readonly task: Task;
   /** Of its first process. */
   readonly pid: number;
-}
-
-/** Each is empty if it cannot be read. */
-interface Listings {
-  /** The table nat of iptables, and the chain FORWARD of its table filter. */
-  readonly nat: string;
-  readonly forward: string;
-  readonly nftables: string;
 }
 
 /** A reload that keeps failing may still interrupt some containers, so it is tried only this often in a row. */
@@ -58,7 +50,7 @@ export class PodmanRules {
     await this.#reload(due);
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
     const rulesAfter = await readRules();
-    for (const { task, pid } of due) if (hasRules(rulesAfter, task)) this.#reloaded.delete(pid);
+    for (const container of due) if (!lacksRules(rulesAfter, container)) this.#reloaded.delete(container.pid);
     await admitPublishedPorts();
   }
 
@@ -77,31 +69,10 @@ export class PodmanRules {
 async function filterLacking(containers: readonly Container[]): Promise<readonly Container[]> {
   if (containers.length === 0) return [];
   const rules = await readRules();
-  return containers.filter(isRunning).filter(({ task }) => !hasRules(rules, task));
+  return containers.filter(isRunning).filter((container) => lacksRules(rules, container));
 }
 
 const isRunning = ({ pid }: Container): boolean => pid > 0 && isAlive(processOf(pid));
 
-/** A node has only one of netavark's two firewalls, and may lack the other's program. */
-async function readRules(): Promise<Listings> {
-  const list = (program: string, ...words: readonly string[]): Promise<string> => runTool(program, words).catch(() => "");
-  const nat = await list("iptables", "-w", "5", "-t", "nat", "-S");
-  const forward = await list("iptables", "-w", "5", "-S", "FORWARD");
-  return { nat, forward, nftables: await list("nft", "list table inet netavark") };
-}
-
-/** A container that was started after the flush has brought back the common chains, but not the ports of the others. */
-export function hasRules(listings: Listings, { ports }: Pick<Task, "ports">): boolean {
-  const { nat, nftables } = listings;
-  const hasPorts = Object.values(ports).every((port) => new RegExp(`\\b${port}\\b`).test(`${nat}\n${nftables}`));
-  return hasPorts && (nftables.includes("netavark") || hasIptablesJumps(listings));
-}
-
-/**
- * Chains are no sign, because `iptables -F` keeps them. CNI may leave the admission of containers to firewalld, but it always keeps
- * the tenants' networks apart with iptables (plugins/meta/firewall/ingresspolicy.go in containernetworking/plugins).
- */
-function hasIptablesJumps({ nat, forward }: Listings): boolean {
-  if (/-j CNI-/.test(nat) && /-j CNI-(?:FORWARD|ISOLATION)/.test(forward)) return true;
-  return /-j NETAVARK/.test(nat) && /-j NETAVARK_FORWARD/.test(forward);
-}
+const lacksRules = (rules: Listings, { task, pid }: Container): boolean =>
+  !hasRules(rules, { ports: Object.values(task.ports), addresses: readAddresses(pid) });
