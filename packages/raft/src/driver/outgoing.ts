@@ -31,9 +31,11 @@ export class Outgoing {
   /** Holds empty appends, and sends the rest at once and in order. No envelope may be addressed to this member. */
   send(envelopes: readonly Envelope[]): void {
     const urgent = envelopes.some(isEmptyAppend) ? envelopes.filter((e) => !isEmptyAppend(e)) : envelopes;
-    for (const e of urgent) if (this.#held.size > 0 && supersedes(e, this.#held.get(e.to)?.envelope)) this.#held.delete(e.to);
+    if (this.#held.size > 0) this.#dropSuperseded(urgent);
     if (urgent.length > 0) this.#transport.send(urgent);
-    if (urgent !== envelopes) for (const e of envelopes) if (isEmptyAppend(e)) this.#hold(e);
+    for (const envelope of envelopes) {
+      if (isEmptyAppend(envelope)) this.#hold(envelope);
+    }
     // A timer with nothing to send would wake the leader in the middle of each commit of a lone writer.
     if (this.#held.size === 0) this.#stopTimer();
   }
@@ -46,6 +48,13 @@ export class Outgoing {
   stop(): void {
     this.#held.clear();
     this.#stopTimer();
+  }
+
+  #dropSuperseded(sent: readonly Envelope[]): void {
+    for (const envelope of sent) {
+      const held = this.#held.get(envelope.to);
+      if (supersedes(envelope, held?.envelope)) this.#held.delete(envelope.to);
+    }
   }
 
   #stopTimer(): void {
