@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { hasKeygen } from "@aether/core/internal/identity/signature/testing/keygen";
 import { makeKey } from "@aether/core/internal/identity/signature/testing/keys";
 import { checkSignature } from "@aether/core/internal/identity/signature/trust";
 import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
@@ -22,7 +23,7 @@ function keygenAccepts(list: string): boolean {
   return spawnSync("ssh-keygen", words, { cwd: folder, input: "text" }).status === 0;
 }
 
-describe.skipIf(spawnSync("ssh-keygen", ["-?"]).error !== undefined)("agrees with ssh-keygen", () => {
+describe.skipIf(!hasKeygen)("agrees with ssh-keygen", () => {
   const withOptions = (isGood: boolean, ...options: string[]) => options.map((one) => [`ada ${one} KEY`, isGood] as const);
   it.each<readonly [string, boolean]>([
     ["# the team\n\n \tada,bob\tKEY ada@laptop, since 2026", true],

@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import type { Fields } from "@aether/core/internal/bundles/format/shape";
 import { specSections } from "@aether/core/internal/bundles/spec/sections";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
+import { hasKeygen } from "@aether/core/internal/identity/signature/testing/keygen";
 import { signedBundle } from "@aether/node/internal/agent/bundles/testing/fake-root";
 import { writeArchive, writeToFolder } from "@aether/node/internal/host/role-bundle/write";
 import { describe, expect, it } from "vitest";
@@ -15,7 +16,6 @@ import { readSpecFiles } from "./spec-file.ts";
 import { readComponent, specHead, Workshop } from "./testing/workshop.ts";
 
 const docs = join(import.meta.dirname, "../../../../../docs");
-const hasKeygen = spawnSync("ssh-keygen", ["-?"]).error === undefined;
 const spec = (version = "1.0") => `${specHead(version)}files:\n  - {path: /opt/site, source: site}\n`;
 const site = { "gnb.yaml": spec(), "site/run": "#!/bin/sh\n".repeat(40_000), "site/data/noise": randomBytes(300_000) };
 

@@ -1,5 +1,5 @@
 /** OpenSSH's ssh-keygen is the judge, in both directions. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,12 +7,12 @@ import fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { parsePublicKey } from "./public-key.ts";
 import { parseSignature } from "./sshsig.ts";
+import { hasKeygen } from "./testing/keygen.ts";
 import { makeKey } from "./testing/keys.ts";
 import { wireStrings } from "./wire.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-sshsig-"));
 afterAll(() => rmSync(folder, { recursive: true }));
-const hasKeygen = spawnSync("ssh-keygen", ["-?"]).error === undefined;
 const keygen = (words: string, input = ""): string =>
   execFileSync("ssh-keygen", words.split(" "), { cwd: folder, input, encoding: "utf8", stdio: "pipe" });
 const namespace = "aether-release";
