@@ -191,7 +191,7 @@ async function containers(): Promise<void> {
   sh(`${engine} network create aether_default`);
   await clearEngines(dataDir);
   assert.equal(sh(`${engine} images -q; ${engine} network ls --format '{{.Name}}' | grep aether`), "aether_default");
-  assert.doesNotMatch(sh("iptables -S 2>&1; nft list ruleset"), /aether-published/);
+  assert.doesNotMatch(sh("iptables -S 2>&1; nft list ruleset"), /aether-published|aether-isolation/);
 }
 
 /** One container has all host access and no limits. It calls a service of its application, which has an interface. */

@@ -12,7 +12,7 @@ import { Images } from "./images.ts";
 import { isOwnNetwork } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
 import { podman } from "./podman.ts";
-import { removePublishedPortsRule } from "./published-ports.ts";
+import { removeForwardRules } from "./forward-rules.ts";
 
 /** Never rejects: an engine that is gone must not keep a node from leaving. It asks no engine that the agent has not used. */
 export async function clearEngines(dataDir: string): Promise<void> {
@@ -27,7 +27,7 @@ async function clearPodman(dataDir: string): Promise<void> {
   let isInUse = false;
   for (const name of names) if ((await failureMessage(podman("network", "rm", name))) !== null) isInUse = true;
   if (isInUse || process.getuid?.() !== 0) return;
-  await removePublishedPortsRule();
+  await removeForwardRules();
   if ((await podman("ps", "--all", "--quiet")) === "") await removePodmanChains();
 }
 

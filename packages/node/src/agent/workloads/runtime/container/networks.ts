@@ -9,6 +9,9 @@ export const natName = (tenant: string | null): string => (tenant === null ? "ae
 
 /** Compose calls the network of a project "aether" `aether_default`, which is not among these. */
 export const isOwnNetwork = (name: string): boolean => /^aether(?:\.[a-z][a-z0-9-]*|-vlan\d+)?$/.test(name);
+/** A container's interface in its tenant's VLAN. */
+export const vlanInterface = "eth1";
+
 const natOptions = ["--opt=isolate=true", "--disable-dns"];
 const create = (name: string, options: readonly string[]) =>
   podman("network", "create", ...options, name).catch(tolerateIf(() => exitsWithZero(podman("network", "exists", name))));
@@ -58,7 +61,7 @@ export class Networks {
     // Like a machine, the container sets its own address in the VLAN.
     return [
       `--network=${nat}:interface_name=eth0`,
-      `--network=${tagged}:interface_name=eth1${mac === undefined ? "" : `,mac=${mac}`}`,
+      `--network=${tagged}:interface_name=${vlanInterface}${mac === undefined ? "" : `,mac=${mac}`}`,
       ...(added.length === 0 ? [] : [`--cap-add=${added.join(",")}`]),
     ];
   }

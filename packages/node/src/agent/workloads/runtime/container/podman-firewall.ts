@@ -1,5 +1,5 @@
 /** Tells whether the firewall still has a container's rules. podman writes them with netavark or CNI, into iptables or nftables. */
-import { isInSubnet, parseIp, parseIpOrSubnet } from "@aether/core/internal/kernel/ip";
+import { isInSubnet, parseIp, parseIpOrSubnet, subnetsOverlap, type Subnet } from "@aether/core/internal/kernel/ip";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { runTool } from "../tool.ts";
 
@@ -14,24 +14,27 @@ export interface Listings {
   readonly routes?: string;
 }
 
+/** The addresses that have a rule of each kind. netavark writes the first two for each network, and CNI for each container. */
+export interface Rules {
+  readonly masqueraded: readonly Subnet[];
+  readonly admitted: readonly Subnet[];
+  /** Ports of the node lead to these. */
+  readonly published: readonly Subnet[];
+}
+
 export interface ContainerNetwork {
-  /** The ports of the node that lead to it. */
-  readonly ports: readonly number[];
+  readonly hasPorts: boolean;
   readonly addresses: readonly string[];
 }
 
-/** netavark writes these rules for each network, and CNI for each container. The group is the source of the packets. */
-const masquerade = /^-A POSTROUTING -s (\S+) .*-j (?:NETAVARK|CNI)-/gm;
-const admission = /^-A (?:NETAVARK_FORWARD|CNI-FORWARD) -s (\S+) -j ACCEPT/gm;
-const admissionInNftables = /\bip saddr (\S+) accept/g;
-
-const isolatedBridge = /^-A CNI-ISOLATION-STAGE-1 -i (\S+)/gm;
-const routedSubnet = /^(\S+)/gm;
 const forwardChains = ["NETAVARK_FORWARD", "CNI-FORWARD", "CNI-ISOLATION-STAGE-1"];
+/** With nftables, netavark writes a rule for each port of a range. */
+const listingBytesMax = 2 ** 26;
 
 /** A node has only one of netavark's two firewalls, and may lack the other's program. */
-export async function readRules(): Promise<Listings> {
-  const list = (program: string, ...words: readonly string[]): Promise<string> => runTool(program, words).catch(() => "");
+export async function readRules(): Promise<Rules> {
+  const list = (program: string, ...words: readonly string[]): Promise<string> =>
+    runTool(program, words, { maxBuffer: listingBytesMax }).catch(() => "");
   const nat = await list("iptables", "-w", "5", "-t", "nat", "-S");
   // The whole table may have many thousands of rules.
   let forward = await list("iptables", "-w", "5", "-S", "FORWARD");
@@ -39,43 +42,57 @@ export async function readRules(): Promise<Listings> {
   for (const chain of chains) forward += `\n${await list("iptables", "-w", "5", "-S", chain)}`;
   const nftables = await list("nft", "list table inet netavark");
   const routes = chains.includes("CNI-ISOLATION-STAGE-1") ? await list("ip", "-4", "route") : "";
-  return { nat, forward, nftables, routes };
+  return parseRules({ nat, forward, nftables, routes });
 }
 
-/** The IPv4 addresses in the network namespace of a process, without those of loopback. */
-export function readAddresses(pid: number): readonly string[] {
-  const entries = textIn(`/proc/${pid}/net/fib_trie`).matchAll(/\|-- (\S+)\s+\/32 host LOCAL/g);
-  const addresses = new Set(Array.from(entries, ([, address = ""]) => address));
-  return [...addresses].filter((address) => !address.startsWith("127."));
-}
-
-/**
- * Chains are no sign, because `iptables -F` keeps them. Nor are the jumps to them: a container that starts after a flush brings these back,
- * but not the rules of the other containers and their networks.
- */
-export function hasRules(listings: Listings, { ports, addresses }: ContainerNetwork): boolean {
+export function parseRules(listings: Listings): Rules {
   const { nat, forward, nftables } = listings;
-  const hasPorts = ports.every((port) => new RegExp(`\\b${port}\\b`).test(`${nat}\n${nftables}`));
-  if (!hasPorts) return false;
-  if (hasRuleFor(addresses, nftables, admissionInNftables)) return true;
-  if (!hasRuleFor(addresses, nat, masquerade)) return false;
-  return hasRuleFor(addresses, forward, admission) || isIsolatedBesideFirewalld(addresses, listings);
-}
-
-/** Any rule of the kind counts for a container that shows no address. A reload, which interrupts its network, needs proof. */
-function hasRuleFor(addresses: readonly string[], listing: string, kind: RegExp): boolean {
-  const sources = [...listing.matchAll(kind)].flatMap(([, source = ""]) => parseIpOrSubnet(source) ?? []);
-  if (addresses.length === 0) return sources.length > 0;
-  return addresses.map(parseIp).some((address) => sources.some((source) => isInSubnet(address, source)));
+  // netavark writes all rules of a network into nftables at once, so one stands for both kinds.
+  const inNftables = findSubnets(nftables, /\bip saddr (\S+) accept/g);
+  const masqueraded = findSubnets(nat, /^-A POSTROUTING -s (\S+) .*-j (?:NETAVARK|CNI)-/gm);
+  const admitted = findSubnets(forward, /^-A (?:NETAVARK_FORWARD|CNI-FORWARD) -s (\S+) -j ACCEPT/gm);
+  const leftToFirewalld = findIsolatedByCni(listings).filter((network) => !admitted.some((own) => subnetsOverlap(own, network)));
+  return {
+    masqueraded: [...masqueraded, ...inNftables],
+    admitted: [...admitted, ...leftToFirewalld, ...inNftables],
+    published: [...findSubnets(nat, /--to-destination ([\d.]+)/g), ...findSubnets(nftables, /\bdnat (?:ip )?to ([\d.]+)/g)],
+  };
 }
 
 /**
  * CNI may leave the admission of containers to firewalld, but it always keeps the tenants' networks apart with iptables
  * (plugins/meta/firewall/ingresspolicy.go in containernetworking/plugins).
  */
-function isIsolatedBesideFirewalld(addresses: readonly string[], { forward, routes = "" }: Listings): boolean {
-  if (forward.includes("-j CNI-FORWARD")) return false;
-  const bridges = [...forward.matchAll(isolatedBridge)].map(([, bridge]) => bridge);
-  const isolatedRoutes = routes.split("\n").filter((route) => bridges.some((bridge) => route.includes(` dev ${bridge} `)));
-  return hasRuleFor(addresses, isolatedRoutes.join("\n"), routedSubnet);
+function findIsolatedByCni({ forward, routes = "" }: Listings): readonly Subnet[] {
+  const bridges = findGroups(forward, /^-A CNI-ISOLATION-STAGE-1 -i (\S+)/gm);
+  const theirRoutes = routes.split("\n").filter((route) => bridges.some((bridge) => route.includes(` dev ${bridge} `)));
+  return findSubnets(theirRoutes.join("\n"), /^(\S+)/gm);
+}
+
+/** The first group of each match, each text once. */
+function findGroups(text: string, pattern: RegExp): readonly string[] {
+  const groups = Array.from(text.matchAll(pattern), ([, group = ""]) => group);
+  return [...new Set(groups)];
+}
+
+const findSubnets = (text: string, pattern: RegExp): readonly Subnet[] =>
+  findGroups(text, pattern).flatMap((group) => parseIpOrSubnet(group) ?? []);
+
+/** The IPv4 addresses in the network namespace of a process, without those of loopback. */
+export function readAddresses(pid: number): readonly string[] {
+  const addresses = findGroups(textIn(`/proc/${pid}/net/fib_trie`), /\|-- (\S+)\s+\/32 host LOCAL/g);
+  return addresses.filter((address) => !address.startsWith("127."));
+}
+
+/**
+ * Chains are no sign, because `iptables -F` keeps them. Nor are the jumps to them: a container that starts after a flush brings these back,
+ * but not the rules of the other containers and their networks.
+ */
+export function hasRules({ masqueraded, admitted, published }: Rules, { hasPorts, addresses }: ContainerNetwork): boolean {
+  const needed = hasPorts ? [masqueraded, admitted, published] : [masqueraded, admitted];
+  // A reload interrupts the container's network, so it needs proof. Without an address, any rule of a kind may be its own.
+  if (addresses.length === 0) return needed.every((subnets) => subnets.length > 0);
+  const own = addresses.map(parseIp);
+  const isOwn = (subnet: Subnet): boolean => own.some((address) => isInSubnet(address, subnet));
+  return needed.every((subnets) => subnets.some(isOwn));
 }

@@ -6,14 +6,16 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { taskAt } from "../../private-ports/testing/rig.ts";
 import { makeRunFolder } from "../launcher.ts";
+import { readAddresses } from "./podman-firewall.ts";
 import { PodmanRules } from "./podman-rules.ts";
 import { pidFile } from "./podman.ts";
 
-/** This process stands in for the container, so the rules are for any address. */
+/** This process stands in for the container. */
+const [address = "10.89.0.2"] = readAddresses(process.pid);
 const wholeRules = [
-  "-A POSTROUTING -s 0.0.0.0/0 -j NETAVARK-1D8721804F16F",
-  "-A NETAVARK-HOSTPORT-DNAT -p tcp --dport 25432 -j NETAVARK-DN-1",
-  "-A NETAVARK_FORWARD -s 0.0.0.0/0 -j ACCEPT",
+  `-A POSTROUTING -s ${address}/32 -j NETAVARK-1D8721804F16F`,
+  `-A NETAVARK-DN-1 -p tcp --dport 25432 -j DNAT --to-destination ${address}:5432`,
+  `-A NETAVARK_FORWARD -s ${address}/32 -j ACCEPT`,
 ].join("\n");
 
 /** A node with one container, whose rules are gone. `restored` is what iptables lists after a reload. */

@@ -5,9 +5,10 @@
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
 import { chooseEngine } from "./engine-choice.ts";
-import { hasRules, readAddresses, readRules, type Listings } from "./podman-firewall.ts";
+import { hasRules, readAddresses, readRules, type Rules } from "./podman-firewall.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
-import { admitPublishedPorts } from "./published-ports.ts";
+import { addForwardRules } from "./forward-rules.ts";
+import { keepVlanSettings } from "./vlan-settings.ts";
 import { isInEngineNetwork } from "../own-interface.ts";
 import { textIn } from "@aether/system/internal/read-or-empty";
 
@@ -29,6 +30,7 @@ export class PodmanRules {
    */
   #reloaded = new Set<number>();
   #failedReloads = 0;
+  #hasAddedRules = false;
 
   constructor(dataDir: string, tasks: () => readonly Task[]) {
     this.#dataDir = dataDir;
@@ -40,6 +42,9 @@ export class PodmanRules {
     const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
+    // The containers may have been started by an earlier release, which added fewer rules.
+    if (!this.#hasAddedRules) await addForwardRules();
+    this.#hasAddedRules = true;
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
     const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
     // A listing also fails while another program holds the firewall's lock. So rules count as lost only if a second listing lacks them too.
@@ -51,19 +56,28 @@ export class PodmanRules {
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
     const rulesAfter = await readRules();
     for (const container of due) if (!lacksRules(rulesAfter, container)) this.#reloaded.delete(container.pid);
-    await admitPublishedPorts();
   }
 
   async #reload(containers: readonly Container[]): Promise<void> {
     try {
-      await podman("network", "reload", ...containers.map(({ task }) => containerName(task)));
+      await reloadNetworks(containers);
       this.#failedReloads = 0;
     } catch (error) {
       this.#failedReloads += 1;
       if (this.#failedReloads < failedReloadsMax) for (const { pid } of containers) this.#reloaded.delete(pid);
       throw error;
+    } finally {
+      await addForwardRules();
     }
   }
+}
+
+async function reloadNetworks(containers: readonly Container[]): Promise<void> {
+  const reload = (some: readonly Container[]) => podman("network", "reload", ...some.map(({ task }) => containerName(task)));
+  const withoutVlan = containers.filter(({ task }) => task.vlan === null);
+  if (withoutVlan.length > 0) await reload(withoutVlan);
+  const withVlan = containers.filter(({ task }) => task.vlan !== null);
+  for (const container of withVlan) await keepVlanSettings(container.pid, () => reload([container]));
 }
 
 async function filterLacking(containers: readonly Container[]): Promise<readonly Container[]> {
@@ -74,5 +88,5 @@ async function filterLacking(containers: readonly Container[]): Promise<readonly
 
 const isRunning = ({ pid }: Container): boolean => pid > 0 && isAlive(processOf(pid));
 
-const lacksRules = (rules: Listings, { task, pid }: Container): boolean =>
-  !hasRules(rules, { ports: Object.values(task.ports), addresses: readAddresses(pid) });
+const lacksRules = (rules: Rules, { task, pid }: Container): boolean =>
+  !hasRules(rules, { hasPorts: Object.keys(task.ports).length > 0, addresses: readAddresses(pid) });

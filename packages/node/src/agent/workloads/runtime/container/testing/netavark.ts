@@ -33,11 +33,12 @@ const optionsOf = (n: number): string =>
 
 const prelude = `set -e
 mount -t tmpfs none /run; ip link set lo up; ip address add 192.0.2.1/32 dev lo
-start() { ip netns add c$1; printenv OPTIONS_$1 | netavark setup /run/netns/c$1 >/dev/null; }`;
+start() { ip netns add c$1; printenv OPTIONS_$1 | netavark setup /run/netns/c$1 >/dev/null; }
+stop() { printenv OPTIONS_$1 | netavark teardown /run/netns/c$1; ip netns delete c$1; }`;
 
 /**
  * Resolves with the lines that `script` prints. In it, `start N` with N from 1 to 3 makes the namespace cN, with 10.89.N.2 in an isolated
- * network of its own, and publishes its port 80 at 192.0.2.1:2000N. `$NODE` is Node, and `$MODULE` is the module under test.
+ * network of its own, and publishes its port 80 at 192.0.2.1:2000N. `stop N` ends it. `$NODE` is Node, and `$MODULE` is the module under test.
  */
 export async function runWithNetavark(script: string, module: string): Promise<readonly string[]> {
   const bin = mkdtempSync(join(tmpdir(), "aether-netavark-"));

@@ -1,0 +1,49 @@
+/** The interface is made anew in the way of netavark's macvlan driver, in a network namespace of the test's own. */
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { toolEnvironment } from "../tool.ts";
+import { keepVlanSettings } from "./vlan-settings.ts";
+
+const env = toolEnvironment();
+const makeBridge = "ip link add name br0 up type veth peer name br1; ip link set br1 up";
+const makeInterface = "ip link add name eth1 link br0 address 02:00:00:00:00:07 up type macvlan";
+const canRun = spawnSync("unshare", ["--net", "sh", "-ec", `${makeBridge}; ${makeInterface}`], { env }).status === 0;
+
+async function startContainer() {
+  const child = spawn("unshare", ["--net", "sh", "-ec", `${makeBridge}; echo; exec cat`], { env });
+  onTestFinished(() => void child.stdin.end());
+  await once(child.stdout, "data");
+  const pid = child.pid ?? 0;
+  const sh = (script: string): string =>
+    execFileSync("nsenter", [`--net=/proc/${pid}/ns/net`, "sh", "-ec", script], { env, encoding: "utf8" });
+  return { pid, sh };
+}
+
+const settings = `${makeInterface}
+ip address add 192.0.2.7/24 dev eth1
+ip route add 198.51.100.1 dev eth1
+ip route add default via 198.51.100.1 dev eth1 metric 50
+ip route add 203.0.113.0/24 via 192.0.2.1 table 7`;
+const show = "ip -4 -brief address show dev eth1; ip -4 route show table all dev eth1";
+
+describe.skipIf(!canRun)("a reload of a container's networks", () => {
+  it("keeps the addresses and routes that the container has set in its VLAN, also if podman fails afterwards", async () => {
+    const { pid, sh } = await startContainer();
+    sh(settings);
+    const before = sh(show);
+    const reload = () => Promise.resolve(sh(`ip link delete eth1; ${makeInterface}`));
+    await keepVlanSettings(pid, reload);
+    expect(sh(show)).toBe(before);
+    const failingReload = () => reload().then(() => Promise.reject(new Error("podman failed")));
+    await expect(keepVlanSettings(pid, failingReload)).rejects.toThrow("podman failed");
+    expect(sh(show)).toBe(before);
+  });
+
+  it("takes place for a container that has no interface in its VLAN", async () => {
+    const { pid } = await startContainer();
+    let reloads = 0;
+    await keepVlanSettings(pid, () => Promise.resolve((reloads += 1)));
+    expect(reloads).toBe(1);
+  });
+});
