@@ -6,16 +6,17 @@ import type { Shell } from "../terminal/shell.ts";
 import { adoptRotatedSecret, keepRotatedSecret, pinOfSecret, rotatedSecretName } from "./rotated-secret.ts";
 
 /**
- * Call it before anything is deleted. Returns fields for the command's result. There are none if the folder holds no secret: then the
- * operator keeps it elsewhere.
+ * Call it before anything is deleted. Returns fields for the command's result. There are none if Aether keeps no secret on this
+ * computer: then the operator keeps it elsewhere.
  */
 export async function keepSecretForBackups(
   shell: Pick<Shell, "home" | "err">,
   folder: ClusterFolder,
 ): Promise<{ readonly secretFile?: string }> {
-  await adoptRotatedSecret(folder);
+  // A rebuild, like a rotation, puts the secret where it outlives the folder.
+  const outliving = await adoptRotatedSecret(folder);
   const cluster = basename(folder.root);
-  const secret = (await readIfThere(folder.secret))?.trim() ?? "";
+  const secret = (outliving ?? (await readIfThere(folder.secret)))?.trim() ?? "";
   if (secret === "") return {};
   const secretFile = await keepRotatedSecret(shell.home, cluster, secret);
   const reference = `\${secrets:${rotatedSecretName(cluster, await pinOfSecret(cluster, secret))}}`;
