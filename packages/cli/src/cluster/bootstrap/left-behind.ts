@@ -5,6 +5,7 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
 import { agents as agentTable, isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { localSettingsBeside } from "@aether/core/internal/delivery/ingress/defaults";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { services, type ServiceRow } from "@aether/core/internal/delivery/application/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
@@ -156,7 +157,10 @@ function mergeByCommand(ends: readonly LooseEnd[]): readonly LooseEnd[] {
 function isUsualMemberEntrance({ noun, id, wanted }: WantedThing): boolean {
   if (noun !== entrances.name || !isMemberName(id)) return false;
   const { settings } = wanted as { readonly settings: EntranceSettings };
-  return entranceFlags({ ...settings, address: defaultSettings.address }).length === 0;
+  const usual = settings.address.startsWith("127.") ? localSettingsBeside([]) : defaultSettings;
+  if (settings.httpPort !== usual.httpPort || settings.httpsPort !== usual.httpsPort) return false;
+  const { address, httpPort, httpsPort } = defaultSettings;
+  return entranceFlags({ ...settings, address, httpPort, httpsPort }).length === 0;
 }
 
 /** A new member has another address. The load balancers may be another vendor's, and their PROXY protocol would shut visitors out. */
