@@ -111,6 +111,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
 
   it("is rebuilt from the recovery file, also if the command is killed, and restores nothing twice", async () => {
     await aether("app backup create notes");
+    await aether("volume backup create web.0.data");
     oldClusterId = operator.journal().identity?.clusterId ?? "";
     for (const line of ["backup create", "setting set late 1", "backup create", "backup push"]) await aether(line);
     for (const node of ["n1", "n2", "n3"]) if (node !== dead) await operator.killNode(node);
@@ -118,6 +119,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     const latePush = git("rev-parse", "main");
     git("update-ref", "refs/heads/main", "main~");
     const killed = operator.begin(rebuild.split(" "));
+    await killed.sees("notes/web.0.data has a newer backup");
     await killed.sees("tally.0.data: from backup");
     killed.process.kill("SIGKILL");
     await expect.poll(() => visit(), patiently).toBe("rows: /first/second");
@@ -146,5 +148,14 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("volume backup list tally.0.data --refresh")).not.toContain(late);
     await aether("setting remove backup/replaced-clusters");
     expect(await aether("volume backup list tally.0.data --refresh")).toContain(late);
+  });
+
+  it("advises a backup of the whole application after the restore of one of its volumes", async () => {
+    await aether("volume restore web.0.data --yes");
+    expect(await aether("volume restore web.0.data --undo --yes")).toContain("back up again: aether app backup create notes");
+  });
+
+  it("says at its end where the rebuild has put the cluster secret", async () => {
+    expect(await aether("cluster destroy production --yes")).toContain("the cluster secret is kept in");
   });
 });

@@ -4,7 +4,7 @@
  *
  * 1. The restores of an interrupted run end.
  * 2. Nodes read the repositories, because a new cluster knows no backup.
- * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment.
+ * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment of them.
  * 4. Every other volume comes back from its own newest backup.
  */
 import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
@@ -93,6 +93,7 @@ async function restoreTogether(
   const whole = sets === null ? undefined : chooseWholeBackup(sets, newest);
   const volumes = newest.map((each) => takeFromWhole(each, whole));
   for (const volume of volumes) shell.err(`${formatRecovery(volume, Date.now())}\n`);
+  for (const volume of newest) shell.err(noteNewerBackup(volume, whole));
   if (application !== undefined && sets !== null && whole !== undefined) await restoreWhole(session, application, sets, whole);
   const isLost = async (id: string) => (await readCatalog(api, id)).isDataGone === true;
   return { volumes, notBack: await bringBack(session, volumes, isLost) };
@@ -105,9 +106,21 @@ export function chooseWholeBackup(
 ): SetShown | undefined {
   const whole = sets.backups.findLast(({ obstacle, madeFor }) => obstacle === null && madeFor === undefined);
   if (whole === undefined || sets.obstacle !== null) return undefined;
-  const isReplaceable = (id: string): boolean =>
-    lost.some(({ volume, source }) => volume === id && source.kind === "backup" && source.at <= whole.at + wholeBackupLagMs);
-  return whole.volumes.every(({ volume }) => isReplaceable(volume)) ? whole : undefined;
+  // Any backup of an only volume is of one moment.
+  const lagMs = whole.volumes.length === 1 ? 0 : wholeBackupLagMs;
+  const isReplaceable = (part: SetShown["volumes"][number]): boolean => {
+    const source = lost.find(({ volume }) => volume === part.volume)?.source;
+    return source?.kind === "backup" && (source.backup === part.backup || source.at <= whole.at + lagMs);
+  };
+  return whole.volumes.every(isReplaceable) ? whole : undefined;
+}
+
+/** Empty unless the volume's newest backup is left unused for the sake of the whole one. */
+export function noteNewerBackup({ volume, name, source }: VolumeRecovery, whole: SetShown | undefined): string {
+  const part = whole?.volumes.find((each) => each.volume === volume);
+  if (part === undefined || source.kind !== "backup" || source.backup === part.backup) return "";
+  const command = `aether volume restore ${volume} --backup ${source.backup}`;
+  return `note: ${name} has a newer backup, which may not fit the application's other volumes; to take it: ${command}\n`;
 }
 
 function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): VolumeRecovery {

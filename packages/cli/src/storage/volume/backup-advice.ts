@@ -1,4 +1,4 @@
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readCatalog } from "./backup-api.ts";
 
@@ -10,4 +10,14 @@ export async function adviseBackup(api: Api, volumes: readonly string[], command
       return `note: the newest backup has the replaced data, and a recovery would bring that back; back up again: ${command}\n`;
   }
   return "";
+}
+
+/** A rebuild prefers the last backup of a whole application to a newer one of one of its volumes. */
+export async function chooseBackupCommand(api: Api, id: string, fullName: string | undefined): Promise<string> {
+  const ofVolume = `aether volume backup create ${id}`;
+  const [application] = fullName?.split("/") ?? [];
+  if (application === undefined) return ofVolume;
+  const sets = await orNull(clientOf(api).applicationBackups.list(application, {}));
+  const isInWholeBackup = sets?.backups.some(({ volumes }) => volumes.some(({ volume }) => volume === id)) === true;
+  return isInWholeBackup ? `aether app backup create ${application}` : ofVolume;
 }
