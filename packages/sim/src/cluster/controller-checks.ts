@@ -5,6 +5,7 @@ import { quorumWithout } from "@aether/core/internal/cluster/member/quorum";
 import { allMembers, members } from "@aether/core/internal/cluster/member/state";
 import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
 import { settings } from "@aether/core/internal/cluster/setting/state";
+import { recordMs } from "@aether/node/internal/cluster/controllers/refusal-recorder";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "./cluster.ts";
 import { insist } from "./newcomers.ts";
@@ -107,12 +108,19 @@ async function checkBackups(cluster: Cluster, must: Must): Promise<void> {
 }
 
 /** A refusal whose entry had no answer in time is counted again, so the log may hold more. */
-function checkRefusals({ nodes, history }: Cluster, must: Must): Promise<void> {
+async function checkRefusals({ nodes, history, world }: Cluster, must: Must): Promise<void> {
   const recorded = (identity: string): number =>
     history
       .eventsOf("AccessRefused")
       .reduce((sum, event) => sum + (event["identity"] === identity ? Number(event["count"]) : 0), 0);
-  return must("a running member's refusals are recorded", () =>
-    nodes.every(({ refused }) => refused === null || recorded(refused.identity) >= refused.ledger.total),
-  );
+  const isAllRecorded = (): boolean =>
+    nodes.every(({ refused }) => refused === null || recorded(refused.identity) >= refused.ledger.total);
+  await must("a running member's refusals are recorded", isAllRecorded);
+  // Each entry of refusals wakes the recorders, so only a refusal after a pause shows whether its count does.
+  let hasPaused = false;
+  world.after(2 * recordMs, null, "late refusal", () => {
+    hasPaused = true;
+    for (const { refused } of nodes) refused?.ledger.note("PUT /v1/settings", refused.identity, "");
+  });
+  await must("a running member's refusals are recorded", () => hasPaused && isAllRecorded());
 }
