@@ -78,7 +78,8 @@ it("leaves out an entrance that the new member opens itself, and the address and
 
 it("leaves out the usual entrances of a cluster on this computer", () => {
   const local = { ...defaultSettings, address: "127.0.0.2", httpPort: 8_080, httpsPort: 8_443 };
-  expect(leftBehind([entrance("n2", local)], 0, true)).toEqual(leftBehind([], 0, true));
+  const atHostPorts = { ...defaultSettings, address: "127.0.0.3" };
+  expect(leftBehind([entrance("n2", local), entrance("n3", atHostPorts)], 0, true)).toEqual(leftBehind([], 0, true));
   expect(leftBehind([entrance("n2", { ...local, httpPort: 81 })], 0, true)[0]?.command).toContain("--http-port 81");
 });
 

@@ -157,10 +157,15 @@ function mergeByCommand(ends: readonly LooseEnd[]): readonly LooseEnd[] {
 function isUsualMemberEntrance({ noun, id, wanted }: WantedThing): boolean {
   if (noun !== entrances.name || !isMemberName(id)) return false;
   const { settings } = wanted as { readonly settings: EntranceSettings };
-  const usual = settings.address.startsWith("127.") ? localSettingsBeside([]) : defaultSettings;
-  if (settings.httpPort !== usual.httpPort || settings.httpsPort !== usual.httpsPort) return false;
   const { address, httpPort, httpsPort } = defaultSettings;
-  return entranceFlags({ ...settings, address, httpPort, httpsPort }).length === 0;
+  const usualPlace = isUsualLocally(settings) ? { address, httpPort, httpsPort } : { address };
+  return entranceFlags({ ...settings, ...usualPlace }).length === 0;
+}
+
+/** A local cluster opens its entrances on loopback, at ports that need no root. */
+function isUsualLocally({ address, httpPort, httpsPort }: EntranceSettings): boolean {
+  const usual = localSettingsBeside([]);
+  return address.startsWith("127.") && httpPort === usual.httpPort && httpsPort === usual.httpsPort;
 }
 
 /** A new member has another address. The load balancers may be another vendor's, and their PROXY protocol would shut visitors out. */
