@@ -104,6 +104,12 @@ export const tools: readonly Tool[] = [
     unpack: ["netavark", "iptables", "libip4tc2", "libip6tc2", "libxtables12", "libnetfilter-conntrack3", "libnfnetlink0"],
     folder: "aether-netavark",
   },
+  {
+    for: "containers' networks with nftables",
+    unpack: ["netavark", "libc6"],
+    release: "trixie",
+    folder: "aether-netavark-nftables",
+  },
   { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
   { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
   { for: "Compose files, against Compose itself", conda: "docker-compose", folder: "aether-compose" },

@@ -12,8 +12,8 @@ const whole = {
   forward: `-P FORWARD DROP\n${jump}\n-A NETAVARK_FORWARD -s 10.89.0.0/24 -j ACCEPT`,
   nftables: "",
 };
-const database = { hasPorts: true, addresses: ["10.89.0.2"] };
-const worker = { hasPorts: false, addresses: ["10.89.0.3"] };
+const database = { ports: [25_432], addresses: ["10.89.0.2"] };
+const worker = { ports: [], addresses: ["10.89.0.3"] };
 
 it("a flush of only the table filter takes a container's rules", () => {
   expect(isWhole(whole, database)).toBe(true);
@@ -26,7 +26,19 @@ it("a flush of only the table nat takes the rules of a container without ports t
 });
 
 it("neither the rules of its network nor the ports of a neighbour stand for a container's ports", () => {
-  expect(isWhole(whole, { ...worker, hasPorts: true })).toBe(false);
+  expect(isWhole(whole, { ...worker, ports: [25_432] })).toBe(false);
+});
+
+it("a saved copy's ports of an earlier container with the same address do not stand for them either", () => {
+  expect(isWhole(whole, { ...database, ports: [20_007] })).toBe(false);
+  expect(isWhole(whole, { ...database, ports: [25_432, 20_007] })).toBe(false);
+});
+
+it("podman joins neighbouring ports into one rule", () => {
+  const range = "-A NETAVARK-DN-1 -p tcp -m tcp --dport 20001:20003 -j DNAT --to-destination 10.89.0.2:80-82/20001";
+  const listings = { ...whole, nat: `${whole.nat}\n${range}` };
+  expect(isWhole(listings, { ...database, ports: [20_001, 20_002, 20_003] })).toBe(true);
+  expect(isWhole(listings, { ...database, ports: [20_004] })).toBe(false);
 });
 
 it("a container's address in a VLAN needs no rules", () => {

@@ -1,7 +1,7 @@
 /** Tells whether the firewall still has a container's rules. podman writes them with netavark or CNI, into iptables or nftables. */
 import { isInSubnet, parseIp, parseIpOrSubnet, subnetsOverlap, type Subnet } from "@aether/core/internal/kernel/ip";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { runTool } from "../tool.ts";
+import { failureMessage, runTool } from "../tool.ts";
 
 /** Each is empty if it cannot be read. */
 export interface Listings {
@@ -18,12 +18,18 @@ export interface Listings {
 export interface Rules {
   readonly masqueraded: readonly Subnet[];
   readonly admitted: readonly Subnet[];
-  /** Ports of the node lead to these. */
-  readonly published: readonly Subnet[];
+  /** For each address, the ports of the node that lead to it. */
+  readonly published: ReadonlyMap<string, readonly PortRange[]>;
+}
+
+interface PortRange {
+  readonly first: number;
+  readonly last: number;
 }
 
 export interface ContainerNetwork {
-  readonly hasPorts: boolean;
+  /** On the node. */
+  readonly ports: readonly number[];
   readonly addresses: readonly string[];
 }
 
@@ -32,15 +38,18 @@ const forwardChains = ["NETAVARK_FORWARD", "CNI-FORWARD", "CNI-ISOLATION-STAGE-1
 const listingBytesMax = 2 ** 26;
 
 /** A node has only one of netavark's two firewalls, and may lack the other's program. */
+const list = (program: string, ...words: readonly string[]): Promise<string> =>
+  runTool(program, words, { maxBuffer: listingBytesMax }).catch(() => "");
+
+const listNftables = (): Promise<string> => list("nft", "list table inet netavark");
+
 export async function readRules(): Promise<Rules> {
-  const list = (program: string, ...words: readonly string[]): Promise<string> =>
-    runTool(program, words, { maxBuffer: listingBytesMax }).catch(() => "");
   const nat = await list("iptables", "-w", "5", "-t", "nat", "-S");
   // The whole table may have many thousands of rules.
   let forward = await list("iptables", "-w", "5", "-S", "FORWARD");
   const chains = forwardChains.filter((chain) => forward.includes(`-j ${chain}`));
   for (const chain of chains) forward += `\n${await list("iptables", "-w", "5", "-S", chain)}`;
-  const nftables = await list("nft", "list table inet netavark");
+  const nftables = await listNftables();
   const routes = chains.includes("CNI-ISOLATION-STAGE-1") ? await list("ip", "-4", "route") : "";
   return parseRules({ nat, forward, nftables, routes });
 }
@@ -55,8 +64,20 @@ export function parseRules(listings: Listings): Rules {
   return {
     masqueraded: [...masqueraded, ...inNftables],
     admitted: [...admitted, ...leftToFirewalld, ...inNftables],
-    published: [...findSubnets(nat, /--to-destination ([\d.]+)/g), ...findSubnets(nftables, /\bdnat (?:ip )?to ([\d.]+)/g)],
+    published: findPublished(listings),
   };
+}
+
+function findPublished({ nat, nftables }: Listings): Rules["published"] {
+  const inIptables = nat.matchAll(/--dport (\d+)(?::(\d+))? .*--to-destination ([\d.]+)/g);
+  const inNftables = nftables.matchAll(/\bdport (\d+)(?:-(\d+))? .*\bdnat (?:ip )?to ([\d.]+)/g);
+  const published = new Map<string, PortRange[]>();
+  for (const [, first, last = first, address = ""] of [...inIptables, ...inNftables]) {
+    const ranges = published.get(address) ?? [];
+    ranges.push({ first: Number(first), last: Number(last) });
+    published.set(address, ranges);
+  }
+  return published;
 }
 
 /**
@@ -86,13 +107,24 @@ export function readAddresses(pid: number): readonly string[] {
 
 /**
  * Chains are no sign, because `iptables -F` keeps them. Nor are the jumps to them: a container that starts after a flush brings these back,
- * but not the rules of the other containers and their networks.
+ * but not the rules of the other containers and their networks. Nor is an address alone: a saved copy of the firewall may hold the ports of
+ * an earlier container that had it.
  */
-export function hasRules({ masqueraded, admitted, published }: Rules, { hasPorts, addresses }: ContainerNetwork): boolean {
-  const needed = hasPorts ? [masqueraded, admitted, published] : [masqueraded, admitted];
+export function hasRules({ masqueraded, admitted, published }: Rules, { ports, addresses }: ContainerNetwork): boolean {
   // A reload interrupts the container's network, so it needs proof. Without an address, any rule of a kind may be its own.
-  if (addresses.length === 0) return needed.every((subnets) => subnets.length > 0);
+  const hasAddress = addresses.length > 0;
   const own = addresses.map(parseIp);
-  const isOwn = (subnet: Subnet): boolean => own.some((address) => isInSubnet(address, subnet));
-  return needed.every((subnets) => subnets.some(isOwn));
+  const isOwn = (subnet: Subnet): boolean => !hasAddress || own.some((address) => isInSubnet(address, subnet));
+  const ranges = hasAddress ? addresses.flatMap((address) => published.get(address) ?? []) : [...published.values()].flat();
+  const isPublished = (port: number): boolean => ranges.some(({ first, last }) => first <= port && port <= last);
+  return masqueraded.some(isOwn) && admitted.some(isOwn) && ports.every(isPublished);
+}
+
+/**
+ * `nft flush table` keeps the chains, and netavark writes a network's rules only if it finds no chain of that network (src/firewall/nft.rs
+ * there). Never rejects.
+ */
+export async function deleteEmptiedChains(): Promise<void> {
+  const chains = findGroups(await listNftables(), /\bchain (nv_\w+_nm\d+) \{\s*\}/g);
+  for (const chain of chains) await failureMessage(runTool("nft", [`delete chain inet netavark ${chain}`]));
 }

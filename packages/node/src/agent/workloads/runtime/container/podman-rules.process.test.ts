@@ -1,5 +1,7 @@
 /** Scripts stand in for podman and the firewall. The rented servers' journey flushes real rules. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -18,26 +20,43 @@ const wholeRules = [
   `-A NETAVARK_FORWARD -s ${address}/32 -j ACCEPT`,
 ].join("\n");
 
-/** A node with one container, whose rules are gone. `restored` is what iptables lists after a reload. */
-function flushedNode(restored: string) {
+/** The pid of a process whose network namespace has no address. */
+async function startWithoutAddress(): Promise<number> {
+  const child = spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"]);
+  onTestFinished(() => void child.stdin.end());
+  await once(child.stdout, "data");
+  return child.pid ?? 0;
+}
+
+/** A node with a container for each pid, whose rules are gone. `restored` is what iptables lists after a reload. */
+function flushedNode(restored: string, pids: readonly number[] = [process.pid]) {
   const folder = mkdtempSync(join(tmpdir(), "aether-podman-"));
-  const task = taskAt(25_432, {}, { kind: "container", folder });
-  const runFolder = makeRunFolder(task);
-  writeFileSync(pidFile(task), String(process.pid));
+  const runFolders: string[] = [];
+  const tasks = pids.map((pid) => {
+    const task = taskAt(25_432, {}, { kind: "container", folder: join(folder, String(pid)) });
+    mkdirSync(task.folder);
+    runFolders.push(makeRunFolder(task));
+    writeFileSync(pidFile(task), String(pid));
+    return task;
+  });
   const scripts = {
     podman: `rm podman.fails && exit 1; echo "$*" >>reloads; echo "${restored}" >rules`,
-    iptables: "rm iptables.fails && exit 1; cat rules",
-    nft: "exit 1",
+    iptables: `case "$*" in *" -I "*) echo "$*" >>insertions; exit;; *nat*) rm iptables.fails && exit 1;; esac; cat rules`,
+    nft: `case "$*" in delete*) echo "$*" >>reloads;; *) cat table;; esac`,
   };
   for (const [name, script] of Object.entries(scripts))
     writeFileSync(join(folder, name), `#!/bin/sh\ncd ${folder}\n${script}`, { mode: 0o700 });
   vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    for (const path of [folder, runFolder]) rmSync(path, { recursive: true });
+    for (const path of [folder, ...runFolders]) rmSync(path, { recursive: true });
   });
   return {
-    rules: new PodmanRules(folder, () => [task]),
+    rules: new PodmanRules(folder, () => tasks),
+    load: (rules: string) => writeFileSync(join(folder, "rules"), rules),
+    loadNftables: (table: string) => writeFileSync(join(folder, "table"), table),
+    readReloads: () => textIn(join(folder, "reloads")),
+    readInsertions: () => textIn(join(folder, "insertions")),
     flush: () => rmSync(join(folder, "rules")),
     failOnce: (program: string) => writeFileSync(join(folder, `${program}.fails`), ""),
     countReloads: () => textIn(join(folder, "reloads")).match(/network reload/g)?.length,
@@ -60,6 +79,35 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
     await expect(rules.check()).rejects.toThrow("podman");
     await rules.check();
     expect(countReloads()).toBe(1);
+  });
+
+  it("is reloaded again if the failure has left it without an address, although its neighbours have their rules", async () => {
+    const { rules, failOnce, countReloads } = flushedNode(wholeRules, [await startWithoutAddress(), process.pid]);
+    failOnce("podman");
+    await expect(rules.check()).rejects.toThrow("podman");
+    expect(countReloads()).toBe(1);
+    await rules.check();
+    await rules.check();
+    expect(countReloads()).toBe(2);
+  });
+
+  it("is isolated again when the firewall loads a copy that has only podman's rules", async () => {
+    const { rules, load, readInsertions, countReloads } = flushedNode(wholeRules);
+    const ofPodman = `-P FORWARD ACCEPT\n-A FORWARD -j NETAVARK_FORWARD\n${wholeRules}`;
+    load(`${ofPodman}\n-A FORWARD -m comment --comment aether-isolation`);
+    await rules.check();
+    expect(readInsertions()).toBe("");
+    load(ofPodman);
+    await rules.check();
+    expect(readInsertions()).toContain("--comment aether-isolation -j NETAVARK_ISOLATION_1");
+    expect(countReloads()).toBeUndefined();
+  });
+
+  it("is reloaded after the deletion of a chain that a flush has emptied", async () => {
+    const { rules, loadNftables, readReloads } = flushedNode(wholeRules);
+    loadNftables("table inet netavark {\n\tchain nv_11111111_10_89_1_0_nm24 {\n\t}\n}");
+    await rules.check();
+    expect(readReloads()).toMatch(/^delete chain inet netavark nv_11111111_10_89_1_0_nm24\nnetwork reload/);
   });
 
   it("is left alone if only one listing of the rules has failed", async () => {

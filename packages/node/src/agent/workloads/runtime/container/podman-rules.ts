@@ -5,10 +5,10 @@
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
 import { chooseEngine } from "./engine-choice.ts";
-import { hasRules, readAddresses, readRules, type Rules } from "./podman-firewall.ts";
+import { deleteEmptiedChains, hasRules, readAddresses, readRules, type Rules } from "./podman-firewall.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
 import { addForwardRules } from "./forward-rules.ts";
-import { keepVlanSettings } from "./vlan-settings.ts";
+import { VlanSettings } from "./vlan-settings.ts";
 import { isInEngineNetwork } from "../own-interface.ts";
 import { textIn } from "@aether/system/internal/read-or-empty";
 
@@ -18,19 +18,50 @@ interface Container {
   readonly pid: number;
 }
 
-/** A reload that keeps failing may still interrupt some containers, so it is tried only this often in a row. */
+/** A reload that fails may still interrupt the container, so it is tried only this often. */
 const failedReloadsMax = 5;
+
+/** The reloads of one container, for as long as it lacks its rules. */
+class Repair {
+  readonly container: Container;
+  readonly #vlan: VlanSettings | null;
+  #failures = 0;
+  #isReloaded = false;
+
+  constructor(container: Container) {
+    this.container = container;
+    this.#vlan = container.task.vlan === null ? null : new VlanSettings(container.pid);
+  }
+
+  /** A reload that has not helped is not repeated: podman may use a firewall whose rules cannot be read here. */
+  get isDue(): boolean {
+    return !this.#isReloaded && this.#failures < failedReloadsMax;
+  }
+
+  /** A reload that failed may have deleted the container's interfaces, and made none. */
+  get isInterrupted(): boolean {
+    return !this.#isReloaded && this.#failures > 0;
+  }
+
+  async run(): Promise<void> {
+    const reload = async (): Promise<void> => {
+      await podman("network", "reload", containerName(this.container.task));
+      this.#isReloaded = true;
+    };
+    try {
+      await (this.#vlan === null ? reload() : this.#vlan.keepThrough(reload));
+    } catch (error) {
+      this.#failures += 1;
+      throw error;
+    }
+  }
+}
 
 export class PodmanRules {
   readonly #dataDir: string;
   readonly #tasks: () => readonly Task[];
-  /**
-   * The first processes of the containers that lacked their rules at the last check. A reload interrupts a container's network, so it is
-   * not repeated until it has helped: podman may use a firewall whose rules cannot be read here.
-   */
-  #reloaded = new Set<number>();
-  #failedReloads = 0;
-  #hasAddedRules = false;
+  /** Of the containers that lacked their rules at the last check, by their first processes. */
+  #repairs = new Map<number, Repair>();
 
   constructor(dataDir: string, tasks: () => readonly Task[]) {
     this.#dataDir = dataDir;
@@ -42,51 +73,41 @@ export class PodmanRules {
     const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
-    // The containers may have been started by an earlier release, which added fewer rules.
-    if (!this.#hasAddedRules) await addForwardRules();
-    this.#hasAddedRules = true;
+    // An earlier release added fewer rules, and a firewall may load a saved copy that has only podman's.
+    await addForwardRules();
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
     const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
     // A listing also fails while another program holds the firewall's lock. So rules count as lost only if a second listing lacks them too.
-    const lacking = await filterLacking(await filterLacking(started));
-    const due = lacking.filter(({ pid }) => !this.#reloaded.has(pid));
-    this.#reloaded = new Set(lacking.map(({ pid }) => pid));
-    if (due.length === 0) return;
-    await this.#reload(due);
+    const lacking = await this.#filterLacking(await this.#filterLacking(started));
+    const repairs = lacking.map((container) => this.#repairs.get(container.pid) ?? new Repair(container));
+    this.#repairs = new Map(repairs.map((repair) => [repair.container.pid, repair]));
+    const due = repairs.filter(({ isDue }) => isDue);
+    if (due.length > 0) await this.#runRepairs(due);
+  }
+
+  /** One container's failure must not keep the others from their rules. */
+  async #runRepairs(repairs: readonly Repair[]): Promise<void> {
+    await deleteEmptiedChains();
+    const errors: unknown[] = [];
+    for (const repair of repairs) await repair.run().catch((error: unknown) => errors.push(error));
+    await addForwardRules();
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
-    const rulesAfter = await readRules();
-    for (const container of due) if (!lacksRules(rulesAfter, container)) this.#reloaded.delete(container.pid);
+    const rules = await readRules();
+    for (const { container } of repairs) if (!this.#lacksRules(rules, container)) this.#repairs.delete(container.pid);
+    if (errors.length > 0) throw errors[0];
   }
 
-  async #reload(containers: readonly Container[]): Promise<void> {
-    try {
-      await reloadNetworks(containers);
-      this.#failedReloads = 0;
-    } catch (error) {
-      this.#failedReloads += 1;
-      if (this.#failedReloads < failedReloadsMax) for (const { pid } of containers) this.#reloaded.delete(pid);
-      throw error;
-    } finally {
-      await addForwardRules();
-    }
+  async #filterLacking(containers: readonly Container[]): Promise<readonly Container[]> {
+    if (containers.length === 0) return [];
+    const rules = await readRules();
+    return containers.filter(isRunning).filter((container) => this.#lacksRules(rules, container));
   }
-}
 
-async function reloadNetworks(containers: readonly Container[]): Promise<void> {
-  const reload = (some: readonly Container[]) => podman("network", "reload", ...some.map(({ task }) => containerName(task)));
-  const withoutVlan = containers.filter(({ task }) => task.vlan === null);
-  if (withoutVlan.length > 0) await reload(withoutVlan);
-  const withVlan = containers.filter(({ task }) => task.vlan !== null);
-  for (const container of withVlan) await keepVlanSettings(container.pid, () => reload([container]));
-}
-
-async function filterLacking(containers: readonly Container[]): Promise<readonly Container[]> {
-  if (containers.length === 0) return [];
-  const rules = await readRules();
-  return containers.filter(isRunning).filter((container) => lacksRules(rules, container));
+  #lacksRules(rules: Rules, { task, pid }: Container): boolean {
+    const addresses = readAddresses(pid);
+    if (addresses.length === 0 && this.#repairs.get(pid)?.isInterrupted === true) return true;
+    return !hasRules(rules, { ports: Object.values(task.ports), addresses });
+  }
 }
 
 const isRunning = ({ pid }: Container): boolean => pid > 0 && isAlive(processOf(pid));
-
-const lacksRules = (rules: Rules, { task, pid }: Container): boolean =>
-  !hasRules(rules, { hasPorts: Object.keys(task.ports).length > 0, addresses: readAddresses(pid) });

@@ -3,7 +3,7 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { toolEnvironment } from "../tool.ts";
-import { keepVlanSettings } from "./vlan-settings.ts";
+import { VlanSettings } from "./vlan-settings.ts";
 
 const env = toolEnvironment();
 const makeBridge = "ip link add name br0 up type veth peer name br1; ip link set br1 up";
@@ -24,6 +24,7 @@ const settings = `${makeInterface}
 ip address add 192.0.2.7/24 dev eth1
 ip route add 198.51.100.1 dev eth1
 ip route add default via 198.51.100.1 dev eth1 metric 50
+ip route add 198.18.0.0/24 via 198.19.0.1 dev eth1 onlink proto static
 ip route add 203.0.113.0/24 via 192.0.2.1 table 7`;
 const show = "ip -4 -brief address show dev eth1; ip -4 route show table all dev eth1";
 
@@ -33,17 +34,39 @@ describe.skipIf(!canRun)("a reload of a container's networks", () => {
     sh(settings);
     const before = sh(show);
     const reload = () => Promise.resolve(sh(`ip link delete eth1; ${makeInterface}`));
-    await keepVlanSettings(pid, reload);
+    await new VlanSettings(pid).keepThrough(reload);
     expect(sh(show)).toBe(before);
     const failingReload = () => reload().then(() => Promise.reject(new Error("podman failed")));
-    await expect(keepVlanSettings(pid, failingReload)).rejects.toThrow("podman failed");
+    await expect(new VlanSettings(pid).keepThrough(failingReload)).rejects.toThrow("podman failed");
     expect(sh(show)).toBe(before);
+  });
+
+  it("gives them back at the next try, if the first has left no interface", async () => {
+    const { pid, sh } = await startContainer();
+    sh(settings);
+    const before = sh(show);
+    const kept = new VlanSettings(pid);
+    const failingReload = () => Promise.resolve(sh("ip link delete eth1")).then(() => Promise.reject(new Error("podman failed")));
+    await expect(kept.keepThrough(failingReload)).rejects.toThrow("podman failed");
+    await kept.keepThrough(() => Promise.resolve(sh(makeInterface)));
+    expect(sh(show)).toBe(before);
+  });
+
+  it("keeps the 20,000 routes of a router", async () => {
+    const { pid, sh } = await startContainer();
+    sh(
+      `${settings}\nawk 'BEGIN { for (n = 0; n < 20000; n++) printf "route add 10.0.%d.%d via 192.0.2.1\\n", n / 256, n % 256 }' | ip -batch -`,
+    );
+    const count = `{ ${show}; } | wc -l`;
+    const before = sh(count);
+    await new VlanSettings(pid).keepThrough(() => Promise.resolve(sh(`ip link delete eth1; ${makeInterface}`)));
+    expect(sh(count)).toBe(before);
   });
 
   it("takes place for a container that has no interface in its VLAN", async () => {
     const { pid } = await startContainer();
     let reloads = 0;
-    await keepVlanSettings(pid, () => Promise.resolve((reloads += 1)));
+    await new VlanSettings(pid).keepThrough(() => Promise.resolve((reloads += 1)));
     expect(reloads).toBe(1);
   });
 });

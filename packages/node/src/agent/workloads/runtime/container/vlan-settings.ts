@@ -3,7 +3,7 @@
  * does not do so again.
  */
 import { open } from "node:fs/promises";
-import { Programs } from "../../../network/programs.ts";
+import { failureMessage, runTool } from "../tool.ts";
 import { vlanInterface } from "./networks.ts";
 
 interface Link {
@@ -13,6 +13,7 @@ interface Link {
 
 interface Route {
   readonly dst: string;
+  readonly flags?: readonly string[];
   readonly gateway?: string;
   readonly metric?: number;
   readonly protocol?: string;
@@ -22,44 +23,81 @@ interface Route {
 /** The kernel brings these routes back by itself. */
 const automaticProtocols = new Set(["kernel", "ra"]);
 
-/** Runs `reload`, and then gives the container of the process `pid` its settings back, also if the reload has failed. */
-export async function keepVlanSettings(pid: number, reload: () => Promise<unknown>): Promise<void> {
-  // Held open, because the container may end meanwhile, and its pid go to a process of the host.
-  const namespace = await open(`/proc/${pid}/ns/net`);
-  try {
-    const inside = new Programs(["nsenter", `--net=/proc/${process.pid}/fd/${namespace.fd}`]);
-    const settings = await readSettings(inside);
+/** A router has many routes. */
+const listingBytesMax = 2 ** 26;
+
+/** Runs `ip` in the container's network namespace. */
+type Ip = (words: readonly string[], input?: string) => Promise<string>;
+
+export class VlanSettings {
+  readonly #pid: number;
+  /** As commands of `ip`. They are kept until they are given back, because a reload that fails may leave no interface to read. */
+  #commands: readonly string[] | null = null;
+
+  /** `pid` is the container's first process. */
+  constructor(pid: number) {
+    this.#pid = pid;
+  }
+
+  /** Runs `reload`, and then gives the container its settings back, also if the reload has failed. */
+  async keepThrough(reload: () => Promise<unknown>): Promise<void> {
+    // Held open, because the container may end meanwhile, and its pid go to a process of the host.
+    const namespace = await open(`/proc/${this.#pid}/ns/net`);
+    const inside = `--net=/proc/${process.pid}/fd/${namespace.fd}`;
+    const ip: Ip = (words, input = "") => runTool("nsenter", [inside, "ip", ...words], { input, maxBuffer: listingBytesMax });
+    try {
+      await this.#reloadAndGiveBack(ip, reload);
+    } finally {
+      await namespace.close();
+    }
+  }
+
+  async #reloadAndGiveBack(ip: Ip, reload: () => Promise<unknown>): Promise<void> {
+    this.#commands ??= await readSettings(ip);
     try {
       await reload();
-    } finally {
-      await inside.ip(settings);
+    } catch (error) {
+      await failureMessage(this.#giveBack(ip));
+      throw error;
     }
-  } finally {
-    await namespace.close();
+    await this.#giveBack(ip);
+  }
+
+  /** With -force, a route that is refused does not cost the later ones. */
+  async #giveBack(ip: Ip): Promise<void> {
+    await ip(["-force", "-batch", "-"], this.#commands?.map((command) => `${command}\n`).join(""));
+    this.#commands = null;
   }
 }
 
-/** As commands of `ip`. A container on a node without an uplink has no such interface. */
-async function readSettings(inside: Programs): Promise<readonly string[]> {
-  const links = await inside.list<Link>("address", "show");
+async function list<Item>(ip: Ip, ...words: readonly string[]): Promise<readonly Item[]> {
+  const output = await ip(["-json", ...words]);
+  return JSON.parse(output || "[]") as readonly Item[];
+}
+
+/** A container on a node without an uplink has no such interface. */
+async function readSettings(ip: Ip): Promise<readonly string[]> {
+  const links = await list<Link>(ip, "address", "show");
   const link = links.find(({ ifname }) => ifname === vlanInterface);
   if (link === undefined) return [];
   const addresses = link.addr_info
     .filter(({ scope }) => scope === "global")
     .map(({ local, prefixlen }) => `address replace ${local}/${prefixlen} dev ${vlanInterface}`);
-  return [...addresses, ...(await readRoutes(inside, "-4")), ...(await readRoutes(inside, "-6"))];
+  return [...addresses, ...(await readRoutes(ip, "-4")), ...(await readRoutes(ip, "-6"))];
 }
 
-async function readRoutes(inside: Programs, family: "-4" | "-6"): Promise<readonly string[]> {
-  const all = await inside.list<Route>(family, "route", "show", "table", "all", "dev", vlanInterface);
+async function readRoutes(ip: Ip, family: "-4" | "-6"): Promise<readonly string[]> {
+  const all = await list<Route>(ip, family, "route", "show", "table", "all", "dev", vlanInterface);
   const routes = all.filter(({ protocol = "" }) => !automaticProtocols.has(protocol));
   // A gateway must be reachable before a route can name it.
   const direct = routes.filter(({ gateway }) => gateway === undefined);
   const indirect = routes.filter(({ gateway }) => gateway !== undefined);
   const everywhere = family === "-4" ? "0.0.0.0/0" : "::/0";
-  return [...direct, ...indirect].map(({ dst, gateway, metric = 0, table = "main" }) => {
+  return [...direct, ...indirect].map(({ dst, flags = [], gateway, metric = 0, protocol = "boot", table = "main" }) => {
     const destination = dst === "default" ? everywhere : dst;
     const via = gateway === undefined ? "" : `via ${gateway}`;
-    return `route replace ${destination} ${via} dev ${vlanInterface} metric ${metric} table ${table}`;
+    const onlink = flags.includes("onlink") ? "onlink" : "";
+    // A routing daemon knows its own routes by their protocol.
+    return `route replace ${destination} ${via} dev ${vlanInterface} ${onlink} metric ${metric} proto ${protocol} table ${table}`;
   });
 }
