@@ -1,6 +1,4 @@
 /** Scripts stand in for podman and the firewall. The rented servers' journey flushes real rules. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,14 +17,6 @@ const wholeRules = [
   `-A NETAVARK-DN-1 -p tcp --dport 25432 -j DNAT --to-destination ${address}:5432`,
   `-A NETAVARK_FORWARD -s ${address}/32 -j ACCEPT`,
 ].join("\n");
-
-/** The pid of a process whose network namespace has no address. */
-async function startWithoutAddress(): Promise<number> {
-  const child = spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"]);
-  onTestFinished(() => void child.stdin.end());
-  await once(child.stdout, "data");
-  return child.pid ?? 0;
-}
 
 /** A node with a container for each pid, whose rules are gone. `restored` is what iptables lists after a reload. */
 function flushedNode(restored: string, pids: readonly number[] = [process.pid]) {
@@ -81,8 +71,8 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
     expect(countReloads()).toBe(1);
   });
 
-  it("is reloaded again if the failure has left it without an address, although its neighbours have their rules", async () => {
-    const { rules, failOnce, countReloads } = flushedNode(wholeRules, [await startWithoutAddress(), process.pid]);
+  it("is reloaded again after a failure, although a neighbour's reload has brought back the rules", async () => {
+    const { rules, failOnce, countReloads } = flushedNode(wholeRules, [process.ppid, process.pid]);
     failOnce("podman");
     await expect(rules.check()).rejects.toThrow("podman");
     expect(countReloads()).toBe(1);

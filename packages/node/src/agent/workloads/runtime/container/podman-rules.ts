@@ -38,9 +38,9 @@ class Repair {
     return !this.#isReloaded && this.#failures < failedReloadsMax;
   }
 
-  /** A reload that failed may have deleted the container's interfaces, and made none. */
-  get isInterrupted(): boolean {
-    return !this.#isReloaded && this.#failures > 0;
+  /** A reload that failed may have left the container without one of its interfaces. No rule shows that. */
+  get isRetryDue(): boolean {
+    return this.isDue && this.#failures > 0;
   }
 
   async run(): Promise<void> {
@@ -104,9 +104,8 @@ export class PodmanRules {
   }
 
   #lacksRules(rules: Rules, { task, pid }: Container): boolean {
-    const addresses = readAddresses(pid);
-    if (addresses.length === 0 && this.#repairs.get(pid)?.isInterrupted === true) return true;
-    return !hasRules(rules, { ports: Object.values(task.ports), addresses });
+    if (this.#repairs.get(pid)?.isRetryDue === true) return true;
+    return !hasRules(rules, { ports: Object.values(task.ports), addresses: readAddresses(pid) });
   }
 }
 
