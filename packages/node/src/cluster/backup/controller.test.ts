@@ -10,6 +10,7 @@ import type { Answer, EventStore } from "@aether/store/internal/types";
 import { afterAll, describe, expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
 import { BackupController, settlingMs, type CommitWriter } from "./controller.ts";
+import { holds, settleLine } from "./copies.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import { RepositoryHome } from "./repository-home.ts";
 import { commitOn } from "./testing/commit-on.ts";
@@ -474,6 +475,39 @@ describe("a new leader", () => {
     await fleet.pass(10_000);
     const repository = await fleet.members[1]!.home.repository();
     expect((await repository.commit(fleet.row.last!.commit)).parents).toEqual([commit]);
+  });
+
+  it("that was behind finds what was recorded also below a newer commit, which the last one did not record", async () => {
+    const fleet = new Fleet(false);
+    trigger(fleet);
+    await fleet.pass(10_000);
+    fleet.members[1]!.answers = false;
+    fleet.dirty = true;
+    trigger(fleet);
+    await fleet.pass(10_000);
+    const { commit } = fleet.row.last!;
+    fleet.dirty = true;
+    fleet.onPause = () => (fleet.leader = 2);
+    trigger(fleet);
+    await fleet.members[0]!.controller.look();
+    expect(fleet.row.last?.commit).toBe(commit);
+    expect(await fleet.heads()).not.toContain(commit);
+    fleet.members[1]!.answers = true;
+    fleet.dirty = true;
+    await fleet.pass(10_000);
+    expect(fleet.row).toMatchObject({ open: null, last: { note: "" } });
+    for (const { home } of fleet.members) expect(await holds(home, commit)).toBe(true);
+  });
+
+  it("keeps nothing of another history in which it has looked for what was recorded", async () => {
+    const fleet = new Fleet(false);
+    const { home } = fleet.members[0]!;
+    const own = await commitOn(home, "own");
+    const before = await home.listing(false);
+    await commitOn(fleet.members[1]!.home, "foreign");
+    const peers = [{ node: "n2", member: 2, source: sourceOf(fleet.members[1]!) }];
+    expect(await settleLine(home, "ab".repeat(20), peers, true)).toContain(`the history continues from ${own.slice(0, 12)}`);
+    expect(await home.listing(false)).toEqual(before);
   });
 
   it("whose disk is empty has what was recorded from another member before it writes", async () => {

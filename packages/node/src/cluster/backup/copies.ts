@@ -4,7 +4,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { NodeId } from "@aether/raft/internal/types";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
-import { mirror, type MirrorSource } from "./mirror.ts";
+import { inspectSource, mirror, type MirrorSource } from "./mirror.ts";
 import type { RepositoryHome, RepositoryListing } from "./repository-home.ts";
 
 /** Another member's copy. */
@@ -51,9 +51,11 @@ export async function settleLine(
   if (last === null || (await holds(home, last))) return "";
   const seen = await listCopies(peers);
   let fault = "";
-  for (const { peer, listing } of seen) {
-    if (listing?.head !== last) continue;
+  const atLast = seen.filter(({ listing }) => listing?.head === last);
+  const elsewhere = seen.filter((copy) => !atLast.includes(copy));
+  for (const { peer, listing } of [...atLast, ...elsewhere]) {
     try {
+      if (listing === null || !(await peerHolds(home, peer, listing, last))) continue;
       await mirror(home, peer.source, listing);
       return "";
     } catch (error) {
@@ -66,10 +68,24 @@ export async function settleLine(
   return `nobody that answers has commit ${last.slice(0, 12)}, which was recorded: ${from}${fault}`.slice(0, 1_000);
 }
 
-/** Whether the commit is among the newest of the branch's history. A repository that cannot be read holds nothing. */
-export async function holds(home: RepositoryHome, commit: string): Promise<boolean> {
+/** The last leader may have written a newer commit and not recorded it, so a member can hold `commit` below its head. */
+async function peerHolds(
+  home: RepositoryHome,
+  { source }: PeerCopy,
+  listing: RepositoryListing,
+  commit: string,
+): Promise<boolean> {
+  const { head } = listing;
+  if (head === commit) return true;
+  // A member whose head is in this one's history lacks the commit too.
+  if (head === null || (await holds(home, head))) return false;
+  return inspectSource(home, source, listing, () => holds(home, commit, head));
+}
+
+/** Whether the commit is among the newest of the history of `head`, by default the branch's. A repository that cannot be read holds nothing. */
+export async function holds(home: RepositoryHome, commit: string, head?: string): Promise<boolean> {
   try {
-    for await (const { oid } of (await home.repository()).log(unrecordedMax)) if (oid === commit) return true;
+    for await (const { oid } of (await home.repository()).log(unrecordedMax, head)) if (oid === commit) return true;
     return false;
   } catch (error) {
     if (error instanceof ObjectDamaged) return false;

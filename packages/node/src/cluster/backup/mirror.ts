@@ -60,6 +60,27 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
   return { head, bytes, aside: null };
 }
 
+/**
+ * Fetches the source's packs and leaves the branch alone, so that `isWanted` can read the source's history here. They are removed again if it
+ * answers no. Call in the home's `exclusive`. Rejects like {@link mirror}.
+ */
+export async function inspectSource(
+  home: RepositoryHome,
+  source: MirrorSource,
+  listing: RepositoryListing,
+  isWanted: () => Promise<boolean>,
+): Promise<boolean> {
+  checkListing(listing);
+  const own = await home.listing(false);
+  const repository = await home.repository();
+  await fetchMissing(home.packs, source, listing);
+  await repository.refresh();
+  if (await isWanted()) return true;
+  await removeOthers(home.packs, own);
+  await repository.refresh();
+  return false;
+}
+
 async function mirrorFromScratch(home: RepositoryHome, source: MirrorSource, listing: RepositoryListing): Promise<Mirrored> {
   const aside = await home.moveAside();
   return { ...(await mirror(home, source, listing)), aside };
