@@ -120,6 +120,8 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
       expect(await aether("exec", "web", "--", "wget", "-qO-", "http://api:9000/row")).toBe("hush77\n");
       // It started before `web`, and does not name it.
       expect(await aether("exec", "db", "--", "wget", "-qO-", "http://web:8080/")).toBe("the shop's page");
+      // Otherwise a container's start can cut off the others. 3 means that a program has set the bridge's MAC address.
+      if (engine === "podman") expect(await guest.run("cat /sys/class/net/podman*/addr_assign_type")).toBe("3\n");
       const forward = operator.begin(["forward", "api", "0:9000"]);
       onTestFinished(() => void forward.process.kill());
       await forward.sees("until Ctrl-C");

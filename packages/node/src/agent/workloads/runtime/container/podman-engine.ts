@@ -19,6 +19,7 @@ import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } fro
 import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
 import { bindOption, commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
+import { pinBridgeAddresses } from "./bridge-addresses.ts";
 import { addForwardRules } from "./forward-rules.ts";
 import { levelOptions } from "./selinux-level.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
@@ -80,7 +81,9 @@ export class PodmanEngine implements Engine {
       hasSecretVariables(task),
       prepareCgroups,
     );
-    if (process.getuid?.() === 0 && namespace === undefined) await addForwardRules();
+    if (process.getuid?.() !== 0 || namespace !== undefined) return;
+    await pinBridgeAddresses();
+    await addForwardRules();
   }
 
   async observe(task: Task, seen: Observation): Promise<Observation> {

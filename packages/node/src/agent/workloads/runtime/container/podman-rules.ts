@@ -4,6 +4,7 @@
  */
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
+import { pinBridgeAddresses } from "./bridge-addresses.ts";
 import { chooseEngine } from "./engine-choice.ts";
 import { deleteEmptiedChains, hasRules, readAddresses, readRules, type Rules } from "./podman-firewall.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
@@ -73,7 +74,8 @@ export class PodmanRules {
     const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
-    // An earlier release added fewer rules, and a firewall may load a saved copy that has only podman's.
+    // An earlier release did less of this at a container's start, and a firewall may load a saved copy that has only podman's rules.
+    await pinBridgeAddresses();
     await addForwardRules();
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
     const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
