@@ -3,6 +3,7 @@
  * Incremental Backup" of QEMU's manual. A dirty bitmap records the writes since it was added. It is in memory, and ends with its QEMU.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { lendToEngine } from "./engine-user.ts";
 import { findCopySource } from "./copy-source.ts";
 import { withMonitor, type Monitor } from "./monitor.ts";
@@ -55,6 +56,7 @@ interface DiskCopy {
 const name = "aether-copy";
 const askMs = 60_000;
 const pollMs = 50;
+const endTriesMax = 5;
 /** Each worker takes 1 MiB of the engine's memory limit, at which the machine is killed. QEMU's default is 64 of them. */
 export const tuning = { "x-perf": { "max-workers": 8 } };
 
@@ -171,6 +173,17 @@ interface BlockNode {
 
 /** Ends the job of this name, if there is one, and closes its target, which has the same name. */
 export async function endBlockJob(runFolder: string, id: string, monitor?: Monitor): Promise<void> {
+  // A copy opens its target before it starts its job. If that start comes between our look and our closing, QEMU refuses to close.
+  for (let tries = 1; ; tries++) {
+    try {
+      return await endBlockJobOnce(runFolder, id, monitor);
+    } catch (error) {
+      if (tries === endTriesMax || !errorText(error).includes("is busy")) throw error;
+    }
+  }
+}
+
+async function endBlockJobOnce(runFolder: string, id: string, monitor?: Monitor): Promise<void> {
   const send = <T>(command: string, parameters = {}): Promise<T> =>
     monitor?.ask<T>(command, parameters) ?? ask<T>(runFolder, command, parameters);
   for (; ; await sleep(pollMs)) {
