@@ -3,7 +3,6 @@
  * Incremental Backup" of QEMU's manual. A dirty bitmap records the writes since it was added. It is in memory, and ends with its QEMU.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { lendToEngine } from "./engine-user.ts";
 import { findCopySource } from "./copy-source.ts";
 import { withMonitor, type Monitor } from "./monitor.ts";
@@ -173,27 +172,28 @@ interface BlockNode {
 
 /** Ends the job of this name, if there is one, and closes its target, which has the same name. */
 export async function endBlockJob(runFolder: string, id: string, monitor?: Monitor): Promise<void> {
+  const send: Send = (command, parameters = {}) => monitor?.ask(command, parameters) ?? ask(runFolder, command, parameters);
   // A copy opens its target before it starts its job. If that start comes between our look and our closing, QEMU refuses to close.
   for (let tries = 1; ; tries++) {
+    await endJob(send, id);
     try {
-      return await endBlockJobOnce(runFolder, id, monitor);
+      await send("blockdev-del", { "node-name": id });
+      return;
     } catch (error) {
-      if (tries === endTriesMax || !errorText(error).includes("is busy")) throw error;
+      const nodes = await send<readonly BlockNode[]>("query-named-block-nodes", { flat: true });
+      if (!nodes.some((node) => node["node-name"] === id)) return;
+      if (tries === endTriesMax) throw error;
     }
   }
 }
 
-async function endBlockJobOnce(runFolder: string, id: string, monitor?: Monitor): Promise<void> {
-  const send = <T>(command: string, parameters = {}): Promise<T> =>
-    monitor?.ask<T>(command, parameters) ?? ask<T>(runFolder, command, parameters);
+type Send = <T>(command: string, parameters?: object) => Promise<T>;
+
+async function endJob(send: Send, id: string): Promise<void> {
   for (; ; await sleep(pollMs)) {
     const job = (await send<readonly Job[]>("query-jobs")).find((each) => each.id === id);
-    if (job === undefined) break;
+    if (job === undefined) return;
     // Either is refused if the job has just moved on.
     await send(job.status === "concluded" ? "job-dismiss" : "job-cancel", { id }).catch(() => undefined);
   }
-  await send("blockdev-del", { "node-name": id }).catch(async (error: unknown) => {
-    const nodes = await send<readonly BlockNode[]>("query-named-block-nodes", { flat: true });
-    if (nodes.some((node) => node["node-name"] === id)) throw error;
-  });
 }
