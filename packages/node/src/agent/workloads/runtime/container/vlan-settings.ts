@@ -23,8 +23,8 @@ interface Route {
 /** The kernel brings these routes back by itself. */
 const automaticProtocols = new Set(["kernel", "ra"]);
 
-/** A router has many routes. */
-const listingBytesMax = 2 ** 26;
+/** A router has many routes. The other containers' repairs wait for each call. */
+const limits = { maxBuffer: 2 ** 26, timeout: 20_000 };
 
 /** Runs `ip` in the container's network namespace. */
 type Ip = (words: readonly string[], input?: string) => Promise<string>;
@@ -44,7 +44,7 @@ export class VlanSettings {
     // Held open, because the container may end meanwhile, and its pid go to a process of the host.
     const namespace = await open(`/proc/${this.#pid}/ns/net`);
     const inside = `--net=/proc/${process.pid}/fd/${namespace.fd}`;
-    const ip: Ip = (words, input = "") => runTool("nsenter", [inside, "ip", ...words], { input, maxBuffer: listingBytesMax });
+    const ip: Ip = (words, input = "") => runTool("nsenter", [inside, "ip", ...words], { ...limits, input });
     try {
       await this.#reloadAndGiveBack(ip, reload);
     } finally {
