@@ -5,9 +5,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { runTool } from "../tool.ts";
 import { backupJobs } from "./copy-source.ts";
-import { ask, endBlockJob, endDiskCopy, listJobs, tuning, type MachineDisk } from "./disk-copy.ts";
+import { ask, endBlockJob, listBackupSources, listJobs, tuning, type MachineDisk } from "./disk-copy.ts";
 import { lendToEngine } from "./engine-user.ts";
-import { listDrives, withMonitor } from "./monitor.ts";
 import { syncPaths } from "../host-files.ts";
 
 export interface DiskBackup {
@@ -17,7 +16,6 @@ export interface DiskBackup {
 
 /** Of the job and its target. */
 const name = backupJobs.ofVolume;
-const askMs = 60_000;
 const pollMs = 50;
 
 /**
@@ -30,9 +28,7 @@ const pollMs = 50;
 export async function beginDiskBackup({ runFolder, drive }: MachineDisk, file: string): Promise<DiskBackup> {
   const tables = `${file}.tables`;
   await endDiskBackup(runFolder);
-  // A replica's copy gives way, as it does to a snapshot.
-  await endDiskCopy(runFolder);
-  const drives = await withMonitor(runFolder, "qmp", AbortSignal.timeout(askMs), listDrives);
+  const drives = await listBackupSources(runFolder);
   const source = drives.find(({ id }) => id === drive);
   if (source === undefined) throw new Error(`the machine has no drive ${drive} yet; try again`);
   // qemu-img takes a comma for the end of an option, unless it is doubled.

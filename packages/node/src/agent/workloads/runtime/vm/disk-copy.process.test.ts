@@ -2,13 +2,16 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MachineBench } from "../../../storage/backup/testing/machine-bench.ts";
 import { NbdClient } from "../../migration/nbd.ts";
 import { copyAtOneMoment, TrackedDisk } from "./disk-copy.ts";
+import { lendToEngine } from "./engine-user.ts";
 import { endFrozenDisks, FrozenDisks } from "./frozen-disks.ts";
 import { qemu } from "./qemu-command.ts";
 import { has } from "./testing/guests.ts";
+
+vi.mock("./engine-user.ts", { spy: true });
 
 const MiB = 2 ** 20;
 const idle = () => Promise.resolve();
@@ -59,6 +62,19 @@ describe.skipIf(!has(qemu)).each(["root", "data"] as const)("the replica of %s (
     expect(await replicate("b", "c", () => endFrozenDisks(runFolder))).toEqual([0, 3, 4, 0]);
     await write(5, 3);
     expect(await replicate("c", "d")).toEqual([0, 0, 0, 5]);
+  });
+
+  it("gives way to a backup that is prepared while the copy opens its image", async () => {
+    const { prepare, replicate, readBackup } = await start(name);
+    const prepared = Promise.withResolvers<FrozenDisks>();
+    vi.mocked(lendToEngine).mockImplementationOnce(async (...given) => {
+      prepared.resolve(await prepare());
+      return lendToEngine(...given);
+    });
+    await expect(replicate(undefined, "a")).rejects.toThrow("a backup is about to begin");
+    const frozen = await prepared.promise;
+    await frozen.freeze();
+    expect(await readBackup(frozen)).toEqual([1, 1, 1, 1]);
   });
 
   it("waits between a backup's preparation and its moment", async () => {

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { lendToEngine } from "./engine-user.ts";
 import { findCopySource } from "./copy-source.ts";
-import { withMonitor, type Monitor } from "./monitor.ts";
+import { listDrives, withMonitor, type Drive, type Monitor } from "./monitor.ts";
 import { askMonitor } from "./qmp.ts";
 
 export interface MachineDisk {
@@ -96,8 +96,6 @@ export class TrackedDisk {
 
   /** Opens the copy's image in QEMU. Resolves with the actions that begin the bitmap `next` and the job. */
   async prepareJob({ image, since, next }: DiskCopy, job: string, workers: number): Promise<readonly object[]> {
-    // A migration may have begun since the caller has looked.
-    const { node } = await this.inspect();
     // `never` leaves the old bitmap as it is: it is needed again if this copy does not reach the replica.
     const extent =
       since === undefined ? { sync: "full" } : { sync: "bitmap", bitmap: `${name}-${since}`, "bitmap-mode": "never" };
@@ -111,6 +109,8 @@ export class TrackedDisk {
         file: { driver: "file", filename, cache },
       }),
     );
+    // A backup or a migration may have begun since the caller has looked. One that begins after this look finds the image, and closes it.
+    const { node } = await this.inspect();
     const backup = { "job-id": job, device: node, target: job, "auto-dismiss": false, "x-perf": { "max-workers": workers } };
     return [
       { type: "block-dirty-bitmap-add", data: this.#bitmap(node, next) },
@@ -164,6 +164,14 @@ export async function endDiskCopy(runFolder: string, monitor?: Monitor): Promise
   const query = ["query-named-block-nodes", { flat: true }] as const;
   const nodes = await (monitor?.ask<readonly BlockNode[]>(...query) ?? ask<readonly BlockNode[]>(runFolder, ...query));
   for (const node of nodes) if (node["node-name"].startsWith(name)) await endBlockJob(runFolder, node["node-name"], monitor);
+}
+
+/** A replica's copy gives way, as it does to a snapshot. Its job hides the drive's node behind a filter, and it may begin again at once. */
+export function listBackupSources(runFolder: string): Promise<readonly Drive[]> {
+  return withMonitor(runFolder, "qmp", AbortSignal.timeout(askMs), async (monitor) => {
+    await endDiskCopy(runFolder, monitor);
+    return listDrives(monitor);
+  });
 }
 
 interface BlockNode {

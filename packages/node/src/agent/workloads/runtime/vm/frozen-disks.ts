@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { runTool } from "../tool.ts";
 import { bitmapName, chunkBytes, isBackupBitmap, type Span } from "./backup-bitmaps.ts";
 import { backupJobs } from "./copy-source.ts";
-import { ask, endBlockJob, endDiskCopy, listJobs, tuning } from "./disk-copy.ts";
+import { ask, endBlockJob, endDiskCopy, listBackupSources, listJobs, tuning } from "./disk-copy.ts";
 import { lendToEngine, makeEngineSocket } from "./engine-user.ts";
-import { listDrives, withMonitor, type Drive } from "./monitor.ts";
+import type { Drive } from "./monitor.ts";
 
 /** A disk as an NBD server shows it. */
 export interface DiskExport {
@@ -38,7 +38,6 @@ const prefix = backupJobs.frozenPrefix;
 const socket = "backup-disks";
 /** A copy of the source's bitmap at the moment. It lies in the overlay, and so ends with it. */
 const changesBitmap = "changes";
-const askMs = 60_000;
 
 export class FrozenDisks {
   readonly #runFolder: string;
@@ -48,7 +47,7 @@ export class FrozenDisks {
   /** Does all that can be done before the moment. The overlays are made in `folder`. Call {@link endFrozenDisks} afterwards, also after a failure. */
   static async prepare(runFolder: string, disks: readonly NamedDrive[], folder: string, span: Span): Promise<FrozenDisks> {
     await endFrozenDisks(runFolder);
-    const drives = await listSources(runFolder);
+    const drives = await listBackupSources(runFolder);
     const overlays: Overlay[] = [];
     for (const [at, { name, drive }] of disks.entries()) {
       const source = drives.find(({ id }) => id === drive);
@@ -127,14 +126,6 @@ export async function endFrozenDisks(runFolder: string): Promise<void> {
   // QEMU refuses this if the server has not been started. Without an overlay, a server would be a migration's.
   if (ours.length > 0) await ask(runFolder, "nbd-server-stop").catch(() => undefined);
   for (const name of ours) await endBlockJob(runFolder, name);
-}
-
-/** A replica's copy gives way, as it does to a snapshot. Its job hides the drive's node behind a filter, and it may begin again at once. */
-async function listSources(runFolder: string): Promise<readonly Drive[]> {
-  return withMonitor(runFolder, "qmp", AbortSignal.timeout(askMs), async (monitor) => {
-    await endDiskCopy(runFolder, monitor);
-    return listDrives(monitor);
-  });
 }
 
 /** Resolves with the name if the drive has that bitmap, and it has marked every write. */
