@@ -510,6 +510,18 @@ describe("a new leader", () => {
     expect(await home.listing(false)).toEqual(before);
   });
 
+  it.each([0, 1])("with %i commits goes on from a longer history, if no member has what was recorded", async (commits) => {
+    const fleet = new Fleet(false);
+    const { home } = fleet.members[0]!;
+    const ahead = fleet.members[1]!;
+    const source = sourceOf(ahead);
+    await commitOn(ahead.home, "older");
+    if (commits === 1) await mirror(home, source, await source.listing());
+    const newer = await commitOn(ahead.home, "newer");
+    const note = await settleLine(home, "ab".repeat(20), [{ node: "n2", member: 2, source }], true);
+    expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
+  });
+
   it("whose disk is empty has what was recorded from another member before it writes", async () => {
     const fleet = new Fleet(false);
     trigger(fleet);

@@ -55,9 +55,9 @@ export async function settleLine(
   const elsewhere = seen.filter((copy) => !atLast.includes(copy));
   for (const { peer, listing } of [...atLast, ...elsewhere]) {
     try {
-      if (listing === null || !(await peerHolds(home, peer, listing, last))) continue;
+      if (listing === null || !(await isWorthMirroring(home, peer, listing, last))) continue;
       await mirror(home, peer.source, listing);
-      return "";
+      if (await holds(home, last)) return "";
     } catch (error) {
       fault = `; ${peer.node}: ${errorText(error)}`;
     }
@@ -68,8 +68,11 @@ export async function settleLine(
   return `nobody that answers has commit ${last.slice(0, 12)}, which was recorded: ${from}${fault}`.slice(0, 1_000);
 }
 
-/** The last leader may have written a newer commit and not recorded it, so a member can hold `commit` below its head. */
-async function peerHolds(
+/**
+ * Whether the member holds `commit`, or at least more of this one's history. The last leader may have written a newer commit and not recorded
+ * it, so a member can hold `commit` below its head.
+ */
+async function isWorthMirroring(
   home: RepositoryHome,
   { source }: PeerCopy,
   listing: RepositoryListing,
@@ -79,7 +82,9 @@ async function peerHolds(
   if (head === commit) return true;
   // A member whose head is in this one's history lacks the commit too.
   if (head === null || (await holds(home, head))) return false;
-  return inspectSource(home, source, listing, () => holds(home, commit, head));
+  const own = await home.head();
+  if (own === null) return true;
+  return inspectSource(home, source, listing, async () => (await holds(home, commit, head)) || holds(home, own, head));
 }
 
 /** Whether the commit is among the newest of the history of `head`, by default the branch's. A repository that cannot be read holds nothing. */
