@@ -92,6 +92,8 @@ export class PodmanRules {
     await deleteEmptiedChains();
     const errors: unknown[] = [];
     for (const repair of repairs) await repair.run().catch((error: unknown) => errors.push(error));
+    // The reload of a network's only container makes its bridge anew.
+    await pinBridgeAddresses();
     await addForwardRules();
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
     const rules = await readRules();
