@@ -5,6 +5,8 @@ import { runTool } from "../workloads/runtime/tool.ts";
 const timeoutMs = 20_000;
 /** firewalld's commands load Python and D-Bus at each call, which takes many seconds on a busy, small host. */
 const firewalldTimeoutMs = 90_000;
+/** A router has many routes. */
+const maxBuffer = 2 ** 26;
 
 export const namespacePath = (name: string): string => `/run/netns/${name}`;
 
@@ -24,7 +26,7 @@ export class Programs {
   run(words: readonly string[], input?: string): Promise<string> {
     const [program = "", ...rest] = [...this.prefix, ...words];
     const timeout = words[0]?.startsWith("firewall-") === true ? firewalldTimeoutMs : timeoutMs;
-    return runTool(program, rest, { timeout, ...(input !== undefined && { input }) });
+    return runTool(program, rest, { timeout, maxBuffer, ...(input !== undefined && { input }) });
   }
 
   /** Runs the commands of `ip` in one process, up to the first that fails. */

@@ -3,7 +3,8 @@
  * does not do so again.
  */
 import { open } from "node:fs/promises";
-import { failureMessage, runTool } from "../tool.ts";
+import { Programs } from "../../../network/programs.ts";
+import { failureMessage } from "../tool.ts";
 import { vlanInterface } from "./networks.ts";
 
 interface Link {
@@ -23,12 +24,6 @@ interface Route {
 /** The kernel brings these routes back by itself. */
 const automaticProtocols = new Set(["kernel", "ra"]);
 
-/** A router has many routes. The other containers' repairs wait for each call. */
-const limits = { maxBuffer: 2 ** 26, timeout: 20_000 };
-
-/** Runs `ip` in the container's network namespace. */
-type Ip = (words: readonly string[], input?: string) => Promise<string>;
-
 export class VlanSettings {
   readonly #pid: number;
   /** As commands of `ip`. They are kept until they are given back, because a reload that fails may leave no interface to read. */
@@ -43,51 +38,45 @@ export class VlanSettings {
   async keepThrough(reload: () => Promise<unknown>): Promise<void> {
     // Held open, because the container may end meanwhile, and its pid go to a process of the host.
     const namespace = await open(`/proc/${this.#pid}/ns/net`);
-    const inside = `--net=/proc/${process.pid}/fd/${namespace.fd}`;
-    const ip: Ip = (words, input = "") => runTool("nsenter", [inside, "ip", ...words], { ...limits, input });
+    const inside = new Programs(["nsenter", `--net=/proc/${process.pid}/fd/${namespace.fd}`]);
     try {
-      await this.#reloadAndGiveBack(ip, reload);
+      await this.#reloadAndGiveBack(inside, reload);
     } finally {
       await namespace.close();
     }
   }
 
-  async #reloadAndGiveBack(ip: Ip, reload: () => Promise<unknown>): Promise<void> {
-    this.#commands ??= await readSettings(ip);
+  async #reloadAndGiveBack(inside: Programs, reload: () => Promise<unknown>): Promise<void> {
+    this.#commands ??= await readSettings(inside);
     try {
       await reload();
     } catch (error) {
-      await failureMessage(this.#giveBack(ip));
+      await failureMessage(this.#giveBack(inside));
       throw error;
     }
-    await this.#giveBack(ip);
+    await this.#giveBack(inside);
   }
 
   /** With -force, a route that is refused does not cost the later ones. */
-  async #giveBack(ip: Ip): Promise<void> {
-    await ip(["-force", "-batch", "-"], this.#commands?.map((command) => `${command}\n`).join(""));
+  async #giveBack(inside: Programs): Promise<void> {
+    await inside.run(["ip", "-force", "-batch", "-"], this.#commands?.map((command) => `${command}\n`).join(""));
     this.#commands = null;
   }
 }
 
-async function list<Item>(ip: Ip, ...words: readonly string[]): Promise<readonly Item[]> {
-  const output = await ip(["-json", ...words]);
-  return JSON.parse(output || "[]") as readonly Item[];
-}
-
 /** A container on a node without an uplink has no such interface. */
-async function readSettings(ip: Ip): Promise<readonly string[]> {
-  const links = await list<Link>(ip, "address", "show");
+async function readSettings(inside: Programs): Promise<readonly string[]> {
+  const links = await inside.list<Link>("address", "show");
   const link = links.find(({ ifname }) => ifname === vlanInterface);
   if (link === undefined) return [];
   const addresses = link.addr_info
     .filter(({ scope }) => scope === "global")
     .map(({ local, prefixlen }) => `address replace ${local}/${prefixlen} dev ${vlanInterface}`);
-  return [...addresses, ...(await readRoutes(ip, "-4")), ...(await readRoutes(ip, "-6"))];
+  return [...addresses, ...(await readRoutes(inside, "-4")), ...(await readRoutes(inside, "-6"))];
 }
 
-async function readRoutes(ip: Ip, family: "-4" | "-6"): Promise<readonly string[]> {
-  const all = await list<Route>(ip, family, "route", "show", "table", "all", "dev", vlanInterface);
+async function readRoutes(inside: Programs, family: "-4" | "-6"): Promise<readonly string[]> {
+  const all = await inside.list<Route>(family, "route", "show", "table", "all", "dev", vlanInterface);
   const routes = all.filter(({ protocol = "" }) => !automaticProtocols.has(protocol));
   // A gateway must be reachable before a route can name it.
   const direct = routes.filter(({ gateway }) => gateway === undefined);
