@@ -15,7 +15,8 @@ const burstPerNodeMax = 400;
 export async function measureAuctions(stage: Stage): Promise<AuctionsData> {
   requireOpenFiles(stage.options.agents);
   const cluster = await stage.aether(undefined, undefined, true);
-  const market = new Market(cluster, await cluster.harness.material("operator", "bench"));
+  // Callers take turns by their identities. With the probe's, the bursts would share its queue.
+  const market = new Market(cluster, await cluster.harness.material("operator", "market"));
   const data = await measureOn(market, stage.options).finally(() => market.fleet.stop());
   await stage.end(cluster);
   return data;
