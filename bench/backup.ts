@@ -19,8 +19,8 @@ const everyMs = 2;
 /** Bytes of a value: a row of 600. */
 const valueBytes = 560;
 const roundsMax = 3;
-/** A cluster takes 100,000 settings, and has some from the start. */
-const roomOf = 100;
+/** A cluster takes 100,000 settings, and has some from the start. The probe adds 100 for each member. */
+const roomOf = 400;
 
 /** One line of bench/lone-backup.ts. */
 interface LoneRun {
