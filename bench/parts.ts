@@ -219,7 +219,7 @@ export const parts: readonly Part[] = [
   part({
     name: "operator",
     about: "the operator for Kubernetes: latencies, 1,000 objects, memory, idle writes (needs npm run test:tools)",
-    minutes: 4,
+    minutes: 5.5,
     quickMinutes: 2.5,
     scene: null,
     measure: measureOperator,

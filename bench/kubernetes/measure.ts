@@ -11,6 +11,8 @@ import type { OperatorData } from "./tables.ts";
 
 /** No node has the label, so no guest takes the processors. The scheduler still tries each. */
 const waiting = { ...idleMachine, constraints: { labels: { bench: "none" } } };
+const quietMs = 5_000;
+const restRoundsMax = 10;
 
 async function msUntil(what: string, act: () => Promise<unknown>, holds: () => boolean, everyMs = 2): Promise<number> {
   const began = performance.now();
@@ -53,14 +55,8 @@ export async function measureOperator(bench: Stage): Promise<OperatorData> {
     await stage.run("alert", "rule", "set", "workload-unplaced", "--for", "5s");
     const { applyMs, statusMs } = await measureLatencies(stage, seen, quick ? 10 : 100);
 
-    report("waiting for the alerts, the backup and the checkpoint that follow");
-    const changed = seen.events.length;
-    await msUntil(
-      "the cluster to rest",
-      () => Promise.resolve(),
-      () => isAtRest(seen.events, changed, objects),
-      500,
-    );
+    report("waiting for the alerts with their causes, the backup and the checkpoint that follow");
+    await waitForRest(seen.events, objects);
     const idleSeconds = quick ? 5 : 60;
     const logged = seen.events.length;
     const written = stage.listWrites().length;
@@ -75,6 +71,23 @@ export async function measureOperator(bench: Stage): Promise<OperatorData> {
   } finally {
     await bench.end(running);
   }
+}
+
+/** The leader explains one alert every 2 s, and a checkpoint can lie between two of them. So the log must also stay as it is for a while. */
+async function waitForRest(events: readonly LoggedEvent[], objects: number): Promise<void> {
+  const changed = events.length;
+  for (let round = 0; round < restRoundsMax; round++) {
+    await msUntil(
+      "the cluster to rest",
+      () => Promise.resolve(),
+      () => isAtRest(events, changed, objects),
+      500,
+    );
+    const logged = events.length;
+    await pause(quietMs);
+    if (events.length === logged) return;
+  }
+  throw new Error(`the cluster does not rest: its last event is ${events.at(-1)?.type}`);
 }
 
 /** Changes have their effects in the log for up to two minutes: alerts, a backup, and last the checkpoint that signs it all. */
