@@ -50,7 +50,11 @@ export async function pinnedSpec(
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
   const { pool } = toSpec(file, {}).constraints;
   const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
-  const running = () => remembered(["running", fullName], () => readRunningForm(connection.api, fullName));
+  const level = () => remembered("level", () => readFeatureLevel(connection.api));
+  const running = async () => {
+    if (!levelSupports(await level(), "processors")) return undefined;
+    return remembered(["running", fullName], () => readRunningForm(connection.api, fullName));
+  };
   const pinArchive = async (path: string, name: string): Promise<Pin> => ({
     onlyOn: await expectProcessor(name, file, processors, () => readArchiveSettings(path)),
     content: await withUploadFile(path, pinFile, asCommit),
@@ -102,7 +106,6 @@ export async function pinnedSpec(
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
   const content = toSpec(file, pinned).template;
   const chosen = isChosenHere ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
-  const level = () => remembered("level", () => readFeatureLevel(connection.api));
   const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);

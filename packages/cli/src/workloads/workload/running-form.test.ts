@@ -26,7 +26,7 @@ it.each([
 function clusterRefusing(failing: string, reason: Reason): Api {
   const call = async (_method: string, path: string) => {
     if (path.startsWith(failing)) throw refused({ reason, message: reason, hint: "" });
-    return { featureLevel: 7, names: [{ matches: [{ id: "web" }] }], sides: [{ workload: "web-r1" }], state: "removed" };
+    return { names: [{ matches: [{ id: "web" }] }], sides: [{ workload: "web-r1" }], state: "removed" };
   };
   return { call, bytes: (path: string) => call("GET", path) } as unknown as Api;
 }

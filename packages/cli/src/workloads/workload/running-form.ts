@@ -6,7 +6,6 @@ import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { runsOneOf } from "@aether/core/internal/workloads/spec/processors";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { nullIfNotFound, readWorkload } from "../../base/placement/read.ts";
 import type { OnlyOn } from "../artifact/runnable.ts";
 
@@ -37,9 +36,8 @@ export function chooseProcessors(
 const hasSameContent = (a: Content, b: Content): boolean =>
   isSameJson([a.artifact ?? null, a.image ?? null], [b.artifact ?? null, b.image ?? null]);
 
-/** `name` is a workload's, or the full name of a service or a job. Undefined for a new one, and in a cluster without the key. */
+/** `name` is a workload's, or the full name of a service or a job. Undefined for a new one. */
 export async function readRunningForm(api: Api, name: string): Promise<RunningForm | undefined> {
-  if (!(await clusterSupports(api, "processors"))) return undefined;
   const id = name.includes("/") ? await findWorkload(api, name) : name;
   const shown = id === undefined ? null : await readWorkload(api, id).catch(nullIfNotFound);
   if (shown === null || shown.state === "removed") return undefined;
