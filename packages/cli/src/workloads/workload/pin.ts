@@ -51,10 +51,7 @@ export async function pinnedSpec(
   const { pool } = toSpec(file, {}).constraints;
   const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
   const level = () => remembered("level", () => readFeatureLevel(connection.api));
-  const running = async () => {
-    if (!levelSupports(await level(), "processors")) return undefined;
-    return remembered(["running", fullName], () => readRunningForm(connection.api, fullName));
-  };
+  const running = () => remembered(["running", fullName], () => readRunningForm(connection.api, fullName, level));
   const pinArchive = async (path: string, name: string): Promise<Pin> => ({
     onlyOn: await expectProcessor(name, file, processors, () => readArchiveSettings(path)),
     content: await withUploadFile(path, pinFile, asCommit),
