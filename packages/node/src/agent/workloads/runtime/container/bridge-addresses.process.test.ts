@@ -13,7 +13,8 @@ ip netns exec c1 socat TCP-LISTEN:80,fork,reuseaddr 'SYSTEM:echo answered' >/dev
 for try in $(seq 100); do [ "$(call)" = answered ] && break; sleep 0.1; done
 call; join 1; call`;
 
-const run = (step: string) => runWithNetavark(scriptWith(step), join(import.meta.dirname, "bridge-addresses.ts"));
+const module = join(import.meta.dirname, "amend-netavark.ts");
+const run = (step: string) => runWithNetavark(scriptWith(step), module);
 
 describe.skipIf(!hasNetavark)("with the real netavark of Debian 12, a container's start", () => {
   it("cuts another container off", async () => {
@@ -21,7 +22,14 @@ describe.skipIf(!hasNetavark)("with the real netavark of Debian 12, a container'
   });
 
   it("does not once the bridge's address is pinned", async () => {
-    const pin = `"$NODE" -e 'import(process.env.MODULE).then((module) => module.pinBridgeAddresses())'`;
+    const pin = `"$NODE" -e 'import(process.env.MODULE).then((module) => module.amendNetavark())'`;
     expect(await run(pin)).toEqual(["answered", "answered"]);
+  });
+
+  it("is named as a risk on a node without ip", async () => {
+    const hideIp = `mount -t tmpfs none /usr/sbin; [ -L /sbin ] || mount -t tmpfs none /sbin`;
+    const pin = `PATH=/nowhere "$NODE" -e 'import(process.env.MODULE).then((module) => module.amendNetavark()).then(console.log)'`;
+    const printed = await runWithNetavark(`mount -t sysfs none /sys; start 1; ${hideIp}; ${pin}`, module);
+    expect(printed).toEqual([expect.stringMatching(/^ip is not installed, .*install iproute2$/)]);
   });
 });

@@ -4,18 +4,28 @@
  */
 import { readdir } from "node:fs/promises";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { failureMessage, runTool } from "../tool.ts";
+import { NotInstalled, runTool } from "../tool.ts";
 
 const folder = "/sys/class/net";
 /** NET_ADDR_SET in the kernel's uapi/linux/netdevice.h. */
 const setByProgram = "3";
 
-/** Sets the present address of each of netavark's bridges, so that it stays. Never rejects: a bridge goes with its last container. */
-export async function pinBridgeAddresses(): Promise<void> {
+const lackOfIp = "ip is not installed, so a container's start can cut off the other containers; install iproute2";
+
+/**
+ * Sets the present address of each of netavark's bridges, so that it stays. Never rejects: a bridge goes with its last container.
+ * Resolves with what the node lacks for it, or with null.
+ */
+export async function pinBridgeAddresses(): Promise<string | null> {
   const interfaces = await readdir(folder).catch(() => []);
   for (const bridge of interfaces.filter((name) => /^podman\d+$/.test(name))) {
     if (textIn(`${folder}/${bridge}/addr_assign_type`).trim() === setByProgram) continue;
     const address = textIn(`${folder}/${bridge}/address`).trim();
-    await failureMessage(runTool("ip", ["link", "set", "dev", bridge, "address", address]));
+    try {
+      await runTool("ip", ["link", "set", "dev", bridge, "address", address]);
+    } catch (error) {
+      if (error instanceof NotInstalled) return lackOfIp;
+    }
   }
+  return null;
 }

@@ -19,8 +19,7 @@ import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } fro
 import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
 import { bindOption, commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
-import { pinBridgeAddresses } from "./bridge-addresses.ts";
-import { addForwardRules } from "./forward-rules.ts";
+import { amendNetavark } from "./amend-netavark.ts";
 import { levelOptions } from "./selinux-level.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -82,8 +81,7 @@ export class PodmanEngine implements Engine {
       prepareCgroups,
     );
     if (process.getuid?.() !== 0 || namespace !== undefined) return;
-    await pinBridgeAddresses();
-    await addForwardRules();
+    await amendNetavark();
   }
 
   async observe(task: Task, seen: Observation): Promise<Observation> {

@@ -6,9 +6,12 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { taskAt } from "../../private-ports/testing/rig.ts";
 import { makeRunFolder } from "../launcher.ts";
+import { amendNetavark } from "./amend-netavark.ts";
 import { readAddresses } from "./podman-firewall.ts";
 import { PodmanRules } from "./podman-rules.ts";
 import { pidFile } from "./podman.ts";
+
+vi.mock("./amend-netavark.ts", { spy: true });
 
 /** This process stands in for the container. */
 const [address = "10.89.0.2"] = readAddresses(process.pid);
@@ -98,6 +101,29 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
     loadNftables("table inet netavark {\n\tchain nv_11111111_10_89_1_0_nm24 {\n\t}\n}");
     await rules.check();
     expect(readReloads()).toMatch(/^delete chain inet netavark nv_11111111_10_89_1_0_nm24\nnetwork reload/);
+  });
+
+  it("is amended again after a reload, which may have made its bridge anew", async () => {
+    const { rules, countReloads } = flushedNode(wholeRules);
+    const reloadsSeen: number[] = [];
+    const noteReloads = async (): Promise<null> => {
+      reloadsSeen.push(countReloads() ?? 0);
+      return null;
+    };
+    await vi.mocked(amendNetavark).withImplementation(noteReloads, () => rules.check());
+    expect(reloadsSeen).toEqual([0, 1]);
+  });
+
+  it("is reloaded on a node that lacks a program, and the lack is reported once", async () => {
+    const { rules, countReloads } = flushedNode(wholeRules);
+    await vi.mocked(amendNetavark).withImplementation(
+      async () => "ip is not installed",
+      async () => {
+        await expect(rules.check()).rejects.toThrow("ip is not installed");
+        await rules.check();
+      },
+    );
+    expect(countReloads()).toBe(1);
   });
 
   it("is left alone if only one listing of the rules has failed", async () => {

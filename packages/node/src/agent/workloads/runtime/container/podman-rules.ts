@@ -4,11 +4,10 @@
  */
 import { isAlive, processOf } from "../processes.ts";
 import type { Task } from "../runtime.ts";
-import { pinBridgeAddresses } from "./bridge-addresses.ts";
+import { amendNetavark } from "./amend-netavark.ts";
 import { chooseEngine } from "./engine-choice.ts";
 import { deleteEmptiedChains, hasRules, readAddresses, readRules, type Rules } from "./podman-firewall.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
-import { addForwardRules } from "./forward-rules.ts";
 import { VlanSettings } from "./vlan-settings.ts";
 import { isInEngineNetwork } from "../own-interface.ts";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -63,20 +62,20 @@ export class PodmanRules {
   readonly #tasks: () => readonly Task[];
   /** Of the containers that lacked their rules at the last check, by their first processes. */
   #repairs = new Map<number, Repair>();
+  #hasReportedLack = false;
 
   constructor(dataDir: string, tasks: () => readonly Task[]) {
     this.#dataDir = dataDir;
     this.#tasks = tasks;
   }
 
-  /** Call it every few seconds. */
+  /** Call it every few seconds. It rejects with what the agent is to log. */
   async check(): Promise<void> {
     const containers = this.#tasks().filter(isInEngineNetwork);
     // Without root each container has a network stack of its own in user space.
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
     // An earlier release did less of this at a container's start, and a firewall may load a saved copy that has only podman's rules.
-    await pinBridgeAddresses();
-    await addForwardRules();
+    const lack = await amendNetavark();
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
     const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
     // A listing also fails while another program holds the firewall's lock. So rules count as lost only if a second listing lacks them too.
@@ -85,6 +84,9 @@ export class PodmanRules {
     this.#repairs = new Map(repairs.map((repair) => [repair.container.pid, repair]));
     const due = repairs.filter(({ isDue }) => isDue);
     if (due.length > 0) await this.#runRepairs(due);
+    if (lack === null || this.#hasReportedLack) return;
+    this.#hasReportedLack = true;
+    throw new Error(lack);
   }
 
   /** One container's failure must not keep the others from their rules. */
@@ -93,8 +95,7 @@ export class PodmanRules {
     const errors: unknown[] = [];
     for (const repair of repairs) await repair.run().catch((error: unknown) => errors.push(error));
     // The reload of a network's only container makes its bridge anew.
-    await pinBridgeAddresses();
-    await addForwardRules();
+    await amendNetavark();
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
     const rules = await readRules();
     for (const { container } of repairs) if (!this.#lacksRules(rules, container)) this.#repairs.delete(container.pid);
