@@ -186,8 +186,10 @@ export class RoomMachine {
     this.#waking.forEach(clearTimeout);
     await Promise.all([...this.#daemons.values()].map((daemon) => end(daemon, how)));
     // Workloads and proxies outlive their agent, but not their machine.
-    const agent = join(this.root, "var/lib/aetherd-agent");
-    if (existsSync(agent)) await endWorkIn(agent, "kill");
+    const ofMembersAgent = join(this.root, "var/lib/aetherd-agent");
+    if (existsSync(ofMembersAgent)) await endWorkIn(ofMembersAgent, "kill");
+    const ofOnlyAgent = join(this.root, paths.state);
+    if (existsSync(join(ofOnlyAgent, "agent.json"))) await endWorkIn(ofOnlyAgent, "kill");
   }
 
   /** A path on the machine as the computer knows it: on its disk if it is there, and otherwise the computer's own program. */
