@@ -102,7 +102,9 @@ export async function pinnedSpec(
   // A git source stores what its file says, and its plan must show the same.
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
   const content = toSpec(file, pinned).template;
-  const chosen = isChosenHere ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
+  // The level may have risen since it was read. `running` knows nothing below it, so an unchanged workload would get the key and restart.
+  const canChoose = isChosenHere && levelSupports(await level(), "processors");
+  const chosen = canChoose ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
   const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);

@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { afterAll, expect, it } from "vitest";
+import type { Connection } from "../../base/context/connection.ts";
+import { refused } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readWorkloadFile } from "./file.ts";
+import { pinnedSpec, type Pins } from "./pin.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "aether-pin-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** The ELF header of a program for amd64. */
+const program = Buffer.alloc(64);
+program.write("\u007FELF\u0002\u0001\u0001", "latin1");
+program.writeUInt16LE(2, 16);
+program.writeUInt16LE(62, 18);
+
+const nodeOn = (platform: string) => ({
+  name: platform,
+  roles: ["agent"],
+  agent: { joined: true, pool: "default", level: 8, release: { platform } },
+});
+
+/** A cluster without workloads, whose nodes have two kinds of processors. */
+function mixedCluster(readLevel: () => number): Connection {
+  const call = async (_method: string, path: string) => {
+    if (path.startsWith("/v1/workloads")) throw refused({ reason: "not_found", message: "none", hint: "" });
+    return { featureLevel: readLevel() };
+  };
+  const nodes = [nodeOn("linux-arm64"), nodeOn("linux-x64")];
+  const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
+  return { api: { call, bytes }, context: { certificate: "" } } as unknown as Connection;
+}
+
+it("a command keeps to the feature level that it has read first", async () => {
+  writeFileSync(join(folder, "server"), program, { mode: 0o755 });
+  writeFileSync(join(folder, "web.toml"), 'artifact = "./server"\n');
+  let level = 6;
+  const connection = mixedCluster(() => level);
+  const readProcessorsKey = async (name: string, pins: Pins) => {
+    const workload = await readWorkloadFile(join(folder, "web.toml"), name, {});
+    const { template } = await pinnedSpec(workload, connection, {} as Shell, false, pins);
+    return template.processors;
+  };
+  const ofOneCommand: Pins = new Map();
+  expect(await readProcessorsKey("first", ofOneCommand)).toBeUndefined();
+  level = 8;
+  expect(await readProcessorsKey("second", ofOneCommand)).toBeUndefined();
+  expect(await readProcessorsKey("second", new Map())).toEqual(["amd64"]);
+});
