@@ -18,6 +18,9 @@ import { commitOn } from "./testing/commit-on.ts";
 const root = mkdtempSync(join(tmpdir(), "aether-backups-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 let made = 0;
+const clusterId = "ab".repeat(16);
+/** A recorded commit that no member has. */
+const lost = { commit: "ab".repeat(20), clusterIds: [clusterId] };
 
 interface Member {
   readonly name: string;
@@ -78,7 +81,7 @@ class Fleet {
       get: () => ({ state: this.leader === id ? "leader" : "follower", leader: this.leader, term: this.term }),
     });
     return new BackupController({
-      cluster: { id: "ab".repeat(16), name: "home" },
+      cluster: { id: clusterId, name: "home" },
       settings: { enabled: this.enabled, intervalMs: 3_600_000, debounceMs: 30_000 },
       store: store as unknown as EventStore,
       home: member.home,
@@ -506,7 +509,7 @@ describe("a new leader", () => {
     const before = await home.listing(false);
     await commitOn(fleet.members[1]!.home, "foreign");
     const peers = [{ node: "n2", member: 2, source: sourceOf(fleet.members[1]!) }];
-    expect(await settleLine(home, "ab".repeat(20), peers, true)).toContain(`the history continues from ${own.slice(0, 12)}`);
+    expect(await settleLine(home, lost, peers, true)).toContain(`the history continues from ${own.slice(0, 12)}`);
     expect(await home.listing(false)).toEqual(before);
   });
 
@@ -517,9 +520,29 @@ describe("a new leader", () => {
     const source = sourceOf(ahead);
     await commitOn(ahead.home, "older");
     if (commits === 1) await mirror(home, source, await source.listing());
-    const newer = await commitOn(ahead.home, "newer");
-    const note = await settleLine(home, "ab".repeat(20), [{ node: "n2", member: 2, source }], true);
+    const newer = await commitOn(ahead.home, "newer", clusterId);
+    const note = await settleLine(home, lost, [{ node: "n2", member: 2, source }], true);
     expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
+  });
+
+  it.each([
+    ["its own cluster's", clusterId, "the history continues from"],
+    ["another cluster's", "cd".repeat(16), "a new history begins"],
+    ["no cluster's", undefined, "a new history begins"],
+  ])("whose disk is empty finds only %s history, without what was recorded", async (_, ofCluster, note) => {
+    const fleet = new Fleet(false);
+    trigger(fleet);
+    await fleet.pass(10_000);
+    for (const [place, member] of fleet.members.entries()) {
+      rmSync(member.home.dir, { recursive: true });
+      member.home = new RepositoryHome(member.home.dir);
+      member.controller = fleet.controllerOf(member, place + 1);
+    }
+    await commitOn(fleet.members[1]!.home, "found", ofCluster);
+    fleet.dirty = true;
+    trigger(fleet);
+    await fleet.pass(10_000);
+    expect(fleet.row.last?.note).toContain(note);
   });
 
   it("whose disk is empty has what was recorded from another member before it writes", async () => {

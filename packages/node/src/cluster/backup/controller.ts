@@ -16,7 +16,7 @@ import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import { backupFault } from "./fault.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
-import { findHolders, settleLine, type PeerCopy } from "./copies.ts";
+import { findHolders, settleLine, type PeerCopy, type Recorded } from "./copies.ts";
 import type { RepositoryHome } from "./repository-home.ts";
 import { BackOff } from "../runner/back-off.ts";
 import { BackupSchedule, causes } from "./schedule.ts";
@@ -232,10 +232,10 @@ export class BackupController {
    * looks.
    */
   async #settle(leading: Leading): Promise<boolean> {
-    const { home, store, peers, now, caughtUp } = this.#options;
+    const { home, peers, now, caughtUp } = this.#options;
     // Until the barrier has passed, the log may have a receipt that the rows do not show yet.
     if (!(await caughtUp())) return false;
-    const last = backupsOf(store.world).last?.commit ?? null;
+    const last = this.#lastRecorded();
     const patient = now() - leading.since < settlingMs;
     // Null: keep looking. Otherwise a note on what could not be found, which is empty if the history is whole.
     const settled = await home.exclusive(() => settleLine(home, last, peers(), patient));
@@ -248,6 +248,14 @@ export class BackupController {
     leading.settled = true;
     leading.schedule = new BackupSchedule(this.#options.settings, now(), this.#backupAgeMs());
     return true;
+  }
+
+  #lastRecorded(): Recorded | null {
+    const { store, cluster } = this.#options;
+    const { last } = backupsOf(store.world);
+    if (last === null) return null;
+    const recoveries = theCluster(store.world)?.row.recoveries ?? [];
+    return { commit: last.commit, clusterIds: [cluster.id, ...recoveries.map(({ clusterId }) => clusterId)] };
   }
 
   /** Before the first backup, the age of the oldest member's row: the cluster is at least as old. */

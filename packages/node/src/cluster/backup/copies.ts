@@ -1,7 +1,9 @@
 /** The copies of the repository among the members: who holds a commit, and how a new leader comes by what was recorded last. */
+import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { memberByNumber } from "@aether/core/internal/cluster/member/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { NodeId } from "@aether/raft/internal/types";
+import { readManifest } from "@aether/store/internal/backup/reading";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
 import { inspectSource, mirror, type MirrorSource } from "./mirror.ts";
@@ -12,6 +14,13 @@ export interface PeerCopy {
   readonly node: string;
   readonly member: NodeId;
   readonly source: MirrorSource;
+}
+
+/** The last recorded backup. */
+export interface Recorded {
+  readonly commit: string;
+  /** Of this cluster, and of those that it was recovered from. */
+  readonly clusterIds: readonly string[];
 }
 
 /** Commits that may have come after one that was recorded; a handful at most. */
@@ -39,23 +48,24 @@ export async function findHolders(
 }
 
 /**
- * Fetches `last`, the last recorded commit, from any member that has it. Returns "" on success; a note for people when no member that
+ * Fetches the last recorded commit from any member that has it. Returns "" on success; a note for people when no member that
  * answers has it, so that history continues from the local head; or null to try again (only if `patient`). Call in `exclusive`.
  */
 export async function settleLine(
   home: RepositoryHome,
-  last: string | null,
+  recorded: Recorded | null,
   peers: readonly PeerCopy[],
   patient: boolean,
 ): Promise<string | null> {
-  if (last === null || (await holds(home, last))) return "";
+  if (recorded === null || (await holds(home, recorded.commit))) return "";
+  const last = recorded.commit;
   const seen = await listCopies(peers);
   let fault = "";
   const atLast = seen.filter(({ listing }) => listing?.head === last);
   const elsewhere = seen.filter((copy) => !atLast.includes(copy));
   for (const { peer, listing } of [...atLast, ...elsewhere]) {
     try {
-      if (listing === null || !(await isWorthMirroring(home, peer, listing, last))) continue;
+      if (listing === null || !(await isWorthMirroring(home, peer, listing, recorded))) continue;
       await mirror(home, peer.source, listing);
       if (await holds(home, last)) return "";
     } catch (error) {
@@ -76,15 +86,28 @@ async function isWorthMirroring(
   home: RepositoryHome,
   { source }: PeerCopy,
   listing: RepositoryListing,
-  commit: string,
+  { commit, clusterIds }: Recorded,
 ): Promise<boolean> {
   const { head } = listing;
   if (head === commit) return true;
   // A member whose head is in this one's history lacks the commit too.
   if (head === null || (await holds(home, head))) return false;
   const own = await home.head();
-  if (own === null) return true;
-  return inspectSource(home, source, listing, async () => (await holds(home, commit, head)) || holds(home, own, head));
+  const continuesOwn = () => (own === null ? isBackupOf(home, head, clusterIds) : holds(home, own, head));
+  return inspectSource(home, source, listing, async () => (await holds(home, commit, head)) || continuesOwn());
+}
+
+/** A member's folder may hold another cluster's backups. No backup can follow those, and all members would mirror them from the leader. */
+async function isBackupOf(home: RepositoryHome, commit: string, clusterIds: readonly string[]): Promise<boolean> {
+  try {
+    const repository = await home.repository();
+    const { tree } = await repository.commit(commit);
+    const { cluster } = await readManifest(repository, tree);
+    return clusterIds.includes(cluster.id);
+  } catch (error) {
+    if (error instanceof BackupFault || error instanceof ObjectDamaged) return false;
+    throw error;
+  }
 }
 
 /** Whether the commit is among the newest of the history of `head`, by default the branch's. A repository that cannot be read holds nothing. */
