@@ -525,6 +525,19 @@ describe("a new leader", () => {
     expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
   });
 
+  it("whose disk is empty asks again if a member's listing lacks its head, and keeps nothing of that listing", async () => {
+    const fleet = new Fleet(false);
+    const { home } = fleet.members[0]!;
+    const ahead = fleet.members[1]!;
+    await commitOn(ahead.home, "older");
+    const { files } = await ahead.home.listing(false);
+    await commitOn(ahead.home, "newer", clusterId);
+    const whole = sourceOf(ahead);
+    const source = { ...whole, listing: async () => ({ ...(await whole.listing()), files }) };
+    expect(await settleLine(home, lost, [{ node: "n2", member: 2, source }], true)).toBeNull();
+    expect(await home.listing(false)).toMatchObject({ head: null, files: [] });
+  });
+
   it.each([
     ["its own cluster's", clusterId, "the history continues from"],
     ["another cluster's", "cd".repeat(16), "a new history begins"],

@@ -105,7 +105,8 @@ async function isBackupOf(home: RepositoryHome, commit: string, clusterIds: read
     const { cluster } = await readManifest(repository, tree);
     return clusterIds.includes(cluster.id);
   } catch (error) {
-    if (error instanceof BackupFault || error instanceof ObjectDamaged) return false;
+    // Damage is no answer: a listing that was taken while packs were merged lacks the head, and the next one has it.
+    if (error instanceof BackupFault) return false;
     throw error;
   }
 }

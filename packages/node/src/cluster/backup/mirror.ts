@@ -62,7 +62,7 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
 
 /**
  * Fetches the source's packs and leaves the branch alone, so that `isWanted` can read the source's history here. They are removed again if it
- * answers no. Call in the home's `exclusive`. Rejects like {@link mirror}.
+ * answers no or rejects. Call in the home's `exclusive`. Rejects like {@link mirror}.
  */
 export async function inspectSource(
   home: RepositoryHome,
@@ -75,10 +75,14 @@ export async function inspectSource(
   const repository = await home.repository();
   await fetchMissing(home.packs, source, listing);
   await repository.refresh();
-  if (await isWanted()) return true;
-  await removeOthers(home.packs, own);
-  await repository.refresh();
-  return false;
+  let isKept = false;
+  try {
+    isKept = await isWanted();
+    return isKept;
+  } finally {
+    if (!isKept) await removeOthers(home.packs, own);
+    await repository.refresh();
+  }
 }
 
 async function mirrorFromScratch(home: RepositoryHome, source: MirrorSource, listing: RepositoryListing): Promise<Mirrored> {
