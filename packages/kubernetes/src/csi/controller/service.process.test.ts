@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { serialOf } from "@aether/core/internal/workloads/placement/machine-record";
 import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Driver, MiB, mounted, rawBlock } from "../testing/driver.ts";
 import { TenantCluster } from "../testing/tenant-cluster.ts";
 
@@ -206,7 +206,9 @@ describe.skipIf(!canRunGuests)("the controller", { timeout: 500_000 }, () => {
     await expect
       .poll(() => driver.outcome("ControllerUnpublishVolume", at(volumeId), 10_000), { timeout: 120_000 })
       .toMatch(/^DEADLINE_EXCEEDED: .* mounted at \/mnt/);
-    const cut = driver.code("ControllerUnpublishVolume", at(volumeId));
+    // The later of two calls can take the volume's lock first. So the refused call is repeated, as the attacher repeats it.
+    const unpublish = async () => expect(await driver.code("ControllerUnpublishVolume", at(volumeId))).not.toBe("ABORTED");
+    const cut = vi.waitFor(unpublish, 120_000);
     await expect.poll(() => driver.code("DeleteVolume", { volumeId }), { timeout: 60_000 }).toBe("ABORTED");
     await driver.kill();
     await Promise.all([cut, driver.start()]);
