@@ -29,7 +29,7 @@ export interface Roll {
   readonly routeTo: (member: MemberView) => Promise<Route>;
   readonly say: (text: string) => void;
   /** Called when the members have tested the release, before the first of them restarts. */
-  readonly onStaged: () => Promise<void>;
+  readonly onStaged?: () => Promise<void>;
   readonly onUpgraded: (node: string, from: string) => Promise<void>;
 }
 
@@ -103,7 +103,7 @@ async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<str
   const refusals = await sideBySide(members, stage, atOnce);
   const refusal = refusals.find((one) => one !== null);
   if (refusal !== undefined) return refusal;
-  await r.onStaged();
+  await r.onStaged?.();
   return { ready: true };
 }
 
