@@ -6,7 +6,7 @@
  * cluster, with the same parent and cause, gives the same commit on any member.
  */
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { listFormerClusterIds } from "@aether/core/internal/cluster/cluster/state";
 import { byName } from "@aether/core/internal/kernel/world";
 import { eventLoop } from "../timing.ts";
 import type { FolderTree } from "../folder-tree.ts";
@@ -178,9 +178,7 @@ export class BackupWriter {
 
   private builder(head: Head, moment: LogPosition, all: boolean, pace: Pace): CommitBuilder {
     const { registry, cluster, dir, timing, store } = this.options;
-    const recoveries = theCluster(store.world)?.row.recoveries ?? [];
-    const formerClusterIds = recoveries.map(({ clusterId }) => clusterId);
-    checkFollows(head, moment, cluster, formerClusterIds, dir);
+    checkFollows(head, moment, cluster, listFormerClusterIds(store.world), dir);
     const tell = (thing: Thing, file: string | null): void => this.gathered.remember(thing, file);
     return new CommitBuilder({
       repository: this.repository,

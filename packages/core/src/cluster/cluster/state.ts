@@ -105,6 +105,10 @@ export const recoveriesMax = 16;
 export const keptEntryOf = ({ recoveries = [] }: ClusterRow, clusterId: string, index: number): boolean =>
   recoveries.some((recovery) => recovery.clusterId === clusterId && index <= recovery.upTo);
 
+/** The ids of the clusters that this one was recovered from, oldest first. */
+export const listFormerClusterIds = (world: World): readonly string[] =>
+  (theCluster(world)?.row.recoveries ?? []).map(({ clusterId }) => clusterId);
+
 /** Whether the entry was written before a recovery. What followed it may be lost. */
 export const isInherited = (world: World, index: number): boolean =>
   index <= (theCluster(world)?.row.recoveries?.at(-1)?.upTo ?? -1);

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { memberOf, operator, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";
@@ -19,6 +20,7 @@ const root = mkdtempSync(join(tmpdir(), "aether-backups-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 let made = 0;
 const clusterId = "ab".repeat(16);
+const formerClusterId = "ef".repeat(16);
 /** A recorded commit that no member has. */
 const lost = { commit: "ab".repeat(20), clusterIds: [clusterId] };
 
@@ -538,12 +540,46 @@ describe("a new leader", () => {
     expect(await home.listing(false)).toMatchObject({ head: null, files: [] });
   });
 
+  it.each([0, 1])("with %i commits asks again if a member's listing lacks what was recorded below its head", async (commits) => {
+    const fleet = new Fleet(false);
+    const { home } = fleet.members[0]!;
+    const ahead = fleet.members[1]!;
+    const whole = sourceOf(ahead);
+    const listPacks = async () => (await whole.listing()).files;
+    await commitOn(ahead.home, "older");
+    if (commits === 1) await mirror(home, whole, await whole.listing());
+    const older = await listPacks();
+    const recorded = { commit: await commitOn(ahead.home, "recorded"), clusterIds: [clusterId] };
+    const missing = (await listPacks()).filter(({ name }) => !older.some((file) => file.name === name));
+    await commitOn(ahead.home, "not recorded", clusterId);
+    const files = (await listPacks()).filter(({ name }) => !missing.some((file) => file.name === name));
+    const incomplete = { ...whole, listing: async () => ({ ...(await whole.listing()), files }) };
+    expect(await settleLine(home, recorded, [{ node: "n2", member: 2, source: incomplete }], true)).toBeNull();
+    expect(await settleLine(home, recorded, [{ node: "n2", member: 2, source: whole }], true)).toBe("");
+    expect(await holds(home, recorded.commit)).toBe(true);
+  });
+
+  it("whose disk is empty takes the end of a history that was cut off for no damage", async () => {
+    const fleet = new Fleet(false);
+    const ahead = fleet.members[1]!;
+    await commitOn(ahead.home, "dropped");
+    const { files } = await ahead.home.listing(false);
+    const newer = await commitOn(ahead.home, "newer", clusterId);
+    writeFileSync(join(ahead.home.dir, "shallow"), `${newer}\n`);
+    for (const { name } of files) await ahead.home.packs.remove(name);
+    const note = await settleLine(fleet.members[0]!.home, lost, [{ node: "n2", member: 2, source: sourceOf(ahead) }], true);
+    expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
+  });
+
   it.each([
     ["its own cluster's", clusterId, "the history continues from"],
+    ["a former cluster's", formerClusterId, "the history continues from"],
     ["another cluster's", "cd".repeat(16), "a new history begins"],
     ["no cluster's", undefined, "a new history begins"],
   ])("whose disk is empty finds only %s history, without what was recorded", async (_, ofCluster, note) => {
     const fleet = new Fleet(false);
+    const recovery = { from: "n1", oldClusterId: formerClusterId, clusterId, member: 4, upTo: 1, chain: "a".repeat(64) };
+    fleet.bench.world.apply([ClusterRecovered.of("home", recovery)], { actor: operator });
     trigger(fleet);
     await fleet.pass(10_000);
     for (const [place, member] of fleet.members.entries()) {

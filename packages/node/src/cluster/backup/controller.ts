@@ -6,7 +6,7 @@
 import type { World } from "@aether/core/internal/kernel/world";
 import { FailBackup, RecordBackup, RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
 import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/internal/cluster/backup-job/state";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { listFormerClusterIds, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { members } from "@aether/core/internal/cluster/member/state";
@@ -254,8 +254,7 @@ export class BackupController {
     const { store, cluster } = this.#options;
     const { last } = backupsOf(store.world);
     if (last === null) return null;
-    const recoveries = theCluster(store.world)?.row.recoveries ?? [];
-    return { commit: last.commit, clusterIds: [cluster.id, ...recoveries.map(({ clusterId }) => clusterId)] };
+    return { commit: last.commit, clusterIds: [cluster.id, ...listFormerClusterIds(store.world)] };
   }
 
   /** Before the first backup, the age of the oldest member's row: the cluster is at least as old. */
@@ -387,7 +386,7 @@ export class BackupController {
     if (mirrored === null) return false;
     const { head, bytes, aside } = mirrored;
     this.#head = head;
-    if (aside !== null) log.warn("backup-aside", { kept: aside, why: "the leader's repository is of another line" });
+    if (aside !== null) log.warn("backup-aside", { kept: aside, why: "the leader's history does not continue this one" });
     log.info("backup-mirrored", { head: head ?? "", bytes, ms: Math.round(now() - began) });
     return true;
   }

@@ -6,7 +6,7 @@ import type { NodeId } from "@aether/raft/internal/types";
 import { readManifest } from "@aether/store/internal/backup/reading";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
-import { inspectSource, mirror, type MirrorSource } from "./mirror.ts";
+import { containsAny, inspectSource, mirror, type MirrorSource } from "./mirror.ts";
 import type { RepositoryHome, RepositoryListing } from "./repository-home.ts";
 
 /** Another member's copy. */
@@ -80,7 +80,7 @@ export async function settleLine(
 
 /**
  * Whether the member holds `commit`, or at least more of this one's history. The last leader may have written a newer commit and not recorded
- * it, so a member can hold `commit` below its head.
+ * it, so a member can hold `commit` below its head. Rejects at a gap in the member's history, because the commit may be in the gap.
  */
 async function isWorthMirroring(
   home: RepositoryHome,
@@ -88,13 +88,16 @@ async function isWorthMirroring(
   listing: RepositoryListing,
   { commit, clusterIds }: Recorded,
 ): Promise<boolean> {
-  const { head } = listing;
+  const { head, shallow } = listing;
   if (head === commit) return true;
   // A member whose head is in this one's history lacks the commit too.
   if (head === null || (await holds(home, head))) return false;
   const own = await home.head();
-  const continuesOwn = () => (own === null ? isBackupOf(home, head, clusterIds) : holds(home, own, head));
-  return inspectSource(home, source, listing, async () => (await holds(home, commit, head)) || continuesOwn());
+  const sought = own === null ? [commit] : [commit, own];
+  return inspectSource(home, source, listing, async () => {
+    if (await containsAny(await home.repository(), { head, shallow }, sought)) return true;
+    return own === null && isBackupOf(home, head, clusterIds);
+  });
 }
 
 /** A member's folder may hold another cluster's backups. No backup can follow those, and all members would mirror them from the leader. */
@@ -105,16 +108,16 @@ async function isBackupOf(home: RepositoryHome, commit: string, clusterIds: read
     const { cluster } = await readManifest(repository, tree);
     return clusterIds.includes(cluster.id);
   } catch (error) {
-    // Damage is no answer: a listing that was taken while packs were merged lacks the head, and the next one has it.
+    // Damage is no answer: the member's next listing may have the missing pack.
     if (error instanceof BackupFault) return false;
     throw error;
   }
 }
 
-/** Whether the commit is among the newest of the history of `head`, by default the branch's. A repository that cannot be read holds nothing. */
-export async function holds(home: RepositoryHome, commit: string, head?: string): Promise<boolean> {
+/** Whether the commit is among the newest of the branch. A repository that cannot be read holds nothing. */
+export async function holds(home: RepositoryHome, commit: string): Promise<boolean> {
   try {
-    for await (const { oid } of (await home.repository()).log(unrecordedMax, head)) if (oid === commit) return true;
+    for await (const { oid } of (await home.repository()).log(unrecordedMax)) if (oid === commit) return true;
     return false;
   } catch (error) {
     if (error instanceof ObjectDamaged) return false;

@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
-import { mirror, MirrorFault, type MirrorSource } from "./mirror.ts";
+import { afterAll, describe, expect, it, vi } from "vitest";
+import { inspectSource, mirror, MirrorFault, type MirrorSource } from "./mirror.ts";
 import { RepositoryHome } from "./repository-home.ts";
 import { commitOn } from "./testing/commit-on.ts";
 
@@ -66,6 +66,19 @@ describe("a mirror", () => {
     const line: string[] = [];
     for await (const { oid } of (await member.repository()).log(9)) line.push(oid);
     expect(line).toEqual([head]);
+  });
+
+  it("that was away for longer than the history is kept gets the writer's, and keeps its own beside it", async () => {
+    const writer = newHome();
+    const member = newHome();
+    await commitOn(writer, "one");
+    await run(member, sourceOf(writer));
+    await commitOn(writer, "two");
+    const dropped = packsOf(writer);
+    const head = await commitOn(writer, "three");
+    writeFileSync(join(writer.dir, "shallow"), `${head}\n`);
+    for (const name of dropped) rmSync(join(writer.dir, "objects/pack", name));
+    expect(await run(member, sourceOf(writer))).toMatchObject({ head, aside: `${member.dir}.aside-1` });
   });
 
   it("takes nothing that did not come as it was written, and keeps what it had", async () => {
@@ -143,4 +156,31 @@ describe("a mirror", () => {
     const restarted = new RepositoryHome(member.dir);
     expect(await run(restarted, sourceOf(writer))).toMatchObject({ head, aside: `${member.dir}.aside-1` });
   });
+});
+
+it("an inspection that breaks off keeps none of the other repository's packs", async () => {
+  const other = newHome();
+  const member = newHome();
+  await commitOn(other, "one");
+  await commitOn(other, "two");
+  const source = sourceOf(other, (name, bytes) => (name === packsOf(other).at(-1) ? bytes.subarray(1) : bytes));
+  await expect(inspectSource(member, source, await source.listing(), () => Promise.resolve(true))).rejects.toThrow(MirrorFault);
+  expect(await member.listing(false)).toMatchObject({ files: [] });
+});
+
+it("a listing that meets a merge of packs names the merged pack", async () => {
+  const writer = newHome();
+  await commitOn(writer, "one");
+  const { packs } = writer;
+  const list = packs.list.bind(packs);
+  vi.spyOn(writer, "packs", "get").mockReturnValue(packs);
+  // The new commit's pack stands in for the merged one.
+  vi.spyOn(packs, "list").mockImplementationOnce(async () => {
+    const names = await list();
+    await commitOn(writer, "merged");
+    for (const name of names) await packs.remove(name);
+    return names;
+  });
+  const { files } = await writer.listing(true);
+  expect(files.map(({ name }) => name)).toEqual(packsOf(writer));
 });

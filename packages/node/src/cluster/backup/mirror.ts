@@ -23,6 +23,12 @@ export interface Mirrored {
   readonly aside: string | null;
 }
 
+/** Where a source's history begins, and where it is cut off. */
+export interface SourceHistory {
+  readonly head: string;
+  readonly shallow: string;
+}
+
 /** What was fetched is not what it should be. */
 export class MirrorFault extends Error {
   override readonly name = "MirrorFault";
@@ -35,7 +41,7 @@ const sumBytes = 20;
 const incoming = "making-mirror";
 
 /**
- * `listing` is the source's. A repository that cannot be read, or whose history has diverged from the source's, is moved aside and kept. If
+ * `listing` is the source's. A repository that cannot be read, or that the source's history does not continue, is moved aside and kept. If
  * only its newest commit differs, that commit is dropped: a deposed leader had just written it. Call in the home's `exclusive`. Rejects
  * with {@link MirrorFault}, and with the disk's errors.
  */
@@ -47,7 +53,7 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
   if (own === damaged) return mirrorFromScratch(home, source, listing);
   const bytes = await fetchMissing(home.packs, source, listing);
   const repository = await home.repository();
-  const hasDiverged = await wouldLoseHistory(repository, own, head);
+  const hasDiverged = await wouldLoseHistory(repository, own, { head, shallow: listing.shallow });
   if (hasDiverged) {
     const again = await mirrorFromScratch(home, source, listing);
     return { ...again, bytes: bytes + again.bytes };
@@ -61,8 +67,8 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
 }
 
 /**
- * Fetches the source's packs and leaves the branch alone, so that `isWanted` can read the source's history here. They are removed again if it
- * answers no or rejects. Call in the home's `exclusive`. Rejects like {@link mirror}.
+ * Fetches the source's packs and leaves the branch alone, so that `isWanted` can read the source's history here. They are removed again unless
+ * it answers yes. Call in the home's `exclusive`. Rejects like {@link mirror}.
  */
 export async function inspectSource(
   home: RepositoryHome,
@@ -73,15 +79,39 @@ export async function inspectSource(
   checkListing(listing);
   const own = await home.listing(false);
   const repository = await home.repository();
-  await fetchMissing(home.packs, source, listing);
-  await repository.refresh();
   let isKept = false;
   try {
+    await fetchMissing(home.packs, source, listing);
+    await repository.refresh();
     isKept = await isWanted();
     return isKept;
   } finally {
-    if (!isKept) await removeOthers(home.packs, own);
-    await repository.refresh();
+    if (!isKept) {
+      await removeOthers(home.packs, own);
+      await repository.refresh();
+    }
+  }
+}
+
+/**
+ * Whether the history of a source, whose packs have been fetched, contains one of the commits. Rejects with {@link ObjectDamaged} at a gap.
+ * Below the source's cut a missing commit is no gap: the source drops those when it merges its packs.
+ */
+export async function containsAny(
+  repository: Repository,
+  { head, shallow }: SourceHistory,
+  commits: readonly string[],
+): Promise<boolean> {
+  let hasReachedCut = false;
+  try {
+    for await (const { oid } of repository.log(Number.POSITIVE_INFINITY, head)) {
+      if (commits.includes(oid)) return true;
+      hasReachedCut ||= shallow.includes(oid);
+    }
+    return false;
+  } catch (error) {
+    if (hasReachedCut && error instanceof ObjectDamaged) return false;
+    throw error;
   }
 }
 
@@ -104,12 +134,17 @@ async function ownHead(home: RepositoryHome): Promise<string | null | typeof dam
   }
 }
 
-/** Whether moving to `head` would lose this member's history. The own repository was readable before, so damage is the source's. */
-async function wouldLoseHistory(repository: Repository, own: string | null, head: string): Promise<boolean> {
+/**
+ * Whether the source's history contains neither this member's head nor that commit's parent. The own repository was readable before, so
+ * damage is the source's.
+ */
+async function wouldLoseHistory(repository: Repository, own: string | null, source: SourceHistory): Promise<boolean> {
   try {
     await repository.refresh();
-    await repository.commit(head);
-    return own !== null && own !== head && !(await continues(repository, own, head));
+    await repository.commit(source.head);
+    if (own === null) return false;
+    const { parents } = await repository.commit(own);
+    return !(await containsAny(repository, source, [own, ...parents]));
   } catch (error) {
     if (error instanceof ObjectDamaged)
       throw new MirrorFault(`the other repository is damaged: ${error.message}`, { cause: error });
@@ -199,13 +234,6 @@ async function fetchFile(
     if (length !== bytes) throw new MirrorFault(`${name} ended after ${length} of ${bytes} bytes`);
     await file.sync();
   });
-}
-
-/** Whether the history of `head` contains `own` or its parent. */
-async function continues(repository: Repository, own: string, head: string): Promise<boolean> {
-  const before = (await repository.commit(own)).parents[0] ?? null;
-  for await (const { oid } of repository.log(Number.POSITIVE_INFINITY, head)) if (oid === own || oid === before) return true;
-  return false;
 }
 
 /** Removes the packs that the source does not list. Indexes go first, because git ignores a pack that has no index. */

@@ -89,13 +89,13 @@ export class RepositoryHome {
     return next;
   }
 
-  /** The head is read first, so the listed packs contain it, unless packs are being merged at this moment. */
+  /** The head is read first, so the listed packs contain it. */
   async listing(writes: boolean): Promise<RepositoryListing> {
     const head = await this.head();
     const shallow = (await wholeFile(this.root, "shallow").catch(orMissing))?.toString() ?? "";
-    const { packs } = this;
-    const names = (await packs.list()).filter((name) => packName.test(name)).toSorted();
-    const files = await Promise.all(names.map(async (name) => ({ name, bytes: await readFileSize(packs, name) })));
+    let files = await listPackFiles(this.packs);
+    // A merge publishes its pack before it removes the old ones. So once a file has vanished, a second list has the merged pack.
+    if (files.some(({ bytes }) => bytes === null)) files = await listPackFiles(this.packs);
     return { head, shallow, files: files.flatMap(({ name, bytes }) => (bytes === null ? [] : [{ name, bytes }])), writes };
   }
 
@@ -116,6 +116,11 @@ export class RepositoryHome {
     await rename(this.dir, to);
     return to;
   }
+}
+
+async function listPackFiles(packs: FileFolder): Promise<readonly { name: string; bytes: number | null }[]> {
+  const names = (await packs.list()).filter((name) => packName.test(name)).toSorted();
+  return Promise.all(names.map(async (name) => ({ name, bytes: await readFileSize(packs, name) })));
 }
 
 /** Null when the file is gone because packs were merged meanwhile. */
