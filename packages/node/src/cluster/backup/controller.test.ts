@@ -559,15 +559,20 @@ describe("a new leader", () => {
     expect(await holds(home, recorded.commit)).toBe(true);
   });
 
-  it("whose disk is empty takes the end of a history that was cut off for no damage", async () => {
+  it.each([
+    ["at once from a history that was cut off", true],
+    ["in the end from a history that has a gap", false],
+  ])("whose disk is empty goes on %s", async (_, isCutOff) => {
     const fleet = new Fleet(false);
     const ahead = fleet.members[1]!;
     await commitOn(ahead.home, "dropped");
     const { files } = await ahead.home.listing(false);
     const newer = await commitOn(ahead.home, "newer", clusterId);
-    writeFileSync(join(ahead.home.dir, "shallow"), `${newer}\n`);
+    if (isCutOff) writeFileSync(join(ahead.home.dir, "shallow"), `${newer}\n`);
     for (const { name } of files) await ahead.home.packs.remove(name);
-    const note = await settleLine(fleet.members[0]!.home, lost, [{ node: "n2", member: 2, source: sourceOf(ahead) }], true);
+    const peers = [{ node: "n2", member: 2, source: sourceOf(ahead) }];
+    const isPatient = isCutOff;
+    const note = await settleLine(fleet.members[0]!.home, lost, peers, isPatient);
     expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
   });
 

@@ -65,7 +65,7 @@ export async function settleLine(
   const elsewhere = seen.filter((copy) => !atLast.includes(copy));
   for (const { peer, listing } of [...atLast, ...elsewhere]) {
     try {
-      if (listing === null || !(await isWorthMirroring(home, peer, listing, recorded))) continue;
+      if (listing === null || !(await isWorthMirroring(home, peer, listing, recorded, patient))) continue;
       await mirror(home, peer.source, listing);
       if (await holds(home, last)) return "";
     } catch (error) {
@@ -80,13 +80,14 @@ export async function settleLine(
 
 /**
  * Whether the member holds `commit`, or at least more of this one's history. The last leader may have written a newer commit and not recorded
- * it, so a member can hold `commit` below its head. Rejects at a gap in the member's history, because the commit may be in the gap.
+ * it, so a member can hold `commit` below its head. While `patient`, it rejects at a gap in the member's history, which may hide `commit`.
  */
 async function isWorthMirroring(
   home: RepositoryHome,
   { source }: PeerCopy,
   listing: RepositoryListing,
   { commit, clusterIds }: Recorded,
+  patient: boolean,
 ): Promise<boolean> {
   const { head, shallow } = listing;
   if (head === commit) return true;
@@ -95,7 +96,12 @@ async function isWorthMirroring(
   const own = await home.head();
   const sought = own === null ? [commit] : [commit, own];
   return inspectSource(home, source, listing, async () => {
-    if (await containsAny(await home.repository(), { head, shallow }, sought)) return true;
+    try {
+      if (await containsAny(await home.repository(), { head, shallow }, sought)) return true;
+    } catch (error) {
+      // If the gap stays, the backups above it are still better than none.
+      if (patient || !(error instanceof ObjectDamaged)) throw error;
+    }
     return own === null && isBackupOf(home, head, clusterIds);
   });
 }
