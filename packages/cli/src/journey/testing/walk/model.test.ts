@@ -83,6 +83,11 @@ describe("the walk's model", () => {
     expect(shopAfter(...changed, "remove:keep", "restore-cluster:newest").settings.key).toBe(3);
   });
 
+  it("a secret that one restore of the cluster has removed gets its value from the next", () => {
+    const steps = ["back-up-cluster:now", "create:same", "back-up-cluster:now", "change-secret:key"];
+    expect(shopAfter(...steps, "restore-cluster:oldest", "restore-cluster:newest").settings.key).toBe(0);
+  });
+
   it("allows a row that got no answer, and never another application's", () => {
     const differences = compareRows("shop", { whole: [1], partial: [] }, [], ["shop.9.1", "blog.1.1"]);
     expect(differences).toEqual({ foreign: ["blog.1.1"], lost: [], surplus: [] });

@@ -39,6 +39,8 @@ export interface Application {
   /** A `removed` application has left its volumes. Of an `absent` one only backups can be left. */
   presence: "deployed" | "removed" | "absent";
   settings: Settings;
+  /** A restore of the cluster has removed its secret `key`, because the backup had none. */
+  isKeyRemoved: boolean;
   /** The period in which it or its database last got another name, or 0. */
   renamedIn: number;
   stopped: "nothing" | "worker" | "database" | "all";
@@ -67,7 +69,7 @@ export interface ClusterBackup {
   readonly settings: Readonly<Record<string, Settings>>;
   readonly stopped: Readonly<Record<string, Application["stopped"]>>;
   /** Of the removed applications, by owner. */
-  readonly keptNames: Readonly<Record<string, Pick<Settings, "name" | "databaseName">>>;
+  readonly keptSettings: Readonly<Record<string, Pick<Settings, "name" | "databaseName" | "key">>>;
 }
 
 export interface Model {
@@ -97,6 +99,7 @@ export const newApplication = (owner: string): Application => ({
   copyOf: null,
   presence: "absent",
   settings: { name: owner, databaseName: "db", release: 0, instances: 1, key: 0 },
+  isKeyRemoved: false,
   renamedIn: 0,
   stopped: "nothing",
   isReleaseQueued: false,
@@ -152,6 +155,7 @@ export function change(application: Application, settings: Partial<Settings>): v
 export function release(application: Application, { period }: Model): void {
   application.previousRelease = application.presence === "deployed" ? application.settings.release : null;
   application.presence = "deployed";
+  application.isKeyRemoved = false;
   application.isReleaseQueued = application.stopped === "all";
   if (!application.isReleaseQueued) application.hasFailedMigration = false;
   change(application, { release: period });
@@ -180,8 +184,8 @@ export function purge(application: Application, model: Model): void {
   model.clusterBackups = model.clusterBackups.filter((backup) => !recordsVolumesOf(backup, application));
 }
 
-const recordsVolumesOf = ({ settings, keptNames }: ClusterBackup, { owner }: Application): boolean =>
-  owner in settings || owner in keptNames;
+const recordsVolumesOf = ({ settings, keptSettings }: ClusterBackup, { owner }: Application): boolean =>
+  owner in settings || owner in keptSettings;
 
 export function backUp(application: Application, { period }: Model): void {
   const data = mapStores((store) => cutDuring(application.data[store], period));
@@ -236,8 +240,8 @@ export function backUpCluster(model: Model): void {
   const settings = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.settings]));
   const stopped = Object.fromEntries(listDeployed(model).map((application) => [application.owner, application.stopped]));
   const removed = model.applications.filter(({ presence }) => presence === "removed");
-  const keptNames = Object.fromEntries(removed.map((application) => [application.owner, application.settings]));
-  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, keptNames }];
+  const keptSettings = Object.fromEntries(removed.map((application) => [application.owner, application.settings]));
+  model.clusterBackups = [...model.clusterBackups, { period: model.period, settings, stopped, keptSettings }];
 }
 
 /** A restore stops what the backup has as stopped, and starts nothing. Null if that is worker and database, which the model cannot express. */
@@ -258,14 +262,21 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
       const { name, databaseName } = application.settings;
       if (name !== settings.name || databaseName !== settings.databaseName) application.renamedIn = model.period;
       // The secrets of a removed application's volumes keep their values.
-      application.settings = application.presence === "removed" ? { ...settings, key: application.settings.key } : settings;
+      const keepsKey = application.presence === "removed" && !application.isKeyRemoved;
+      application.settings = keepsKey ? { ...settings, key: application.settings.key } : settings;
       application.presence = "deployed";
+      application.isKeyRemoved = false;
       application.stopped = stoppedAfter(backup, application)!;
       // Web returns to its release by a deployment, which waits for the database.
       application.isReleaseQueued = hasOtherRelease && application.stopped === "database";
-    } else if (application.presence === "deployed") remove(application);
+    } else if (application.presence === "deployed") {
+      remove(application);
+      const earlier = backup.keptSettings[application.owner];
+      application.isKeyRemoved = earlier === undefined;
+      if (earlier !== undefined) change(application, { key: earlier.key });
+    }
     // The volumes of a removed application get their old names back too.
-    const kept = backup.keptNames[application.owner] ?? application.settings;
+    const kept = backup.keptSettings[application.owner] ?? application.settings;
     const isRenamed = kept.name !== application.settings.name || kept.databaseName !== application.settings.databaseName;
     if (isRenamed) application.renamedIn = model.period;
     change(application, { name: kept.name, databaseName: kept.databaseName });
