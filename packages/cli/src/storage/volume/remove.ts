@@ -1,11 +1,13 @@
 import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { noteIfSlow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readVolume, requireVolume } from "../../base/placement/volumes.ts";
@@ -25,6 +27,25 @@ export const run: Run = (call, shell) => {
   return (part?.remove ?? removeVolume)(call, shell);
 };
 
+interface Removal {
+  /** What is waited for: "the copy is deleted". */
+  readonly what: string;
+  readonly node: string;
+  /** The command that shows the order. */
+  readonly showCommand: string;
+  readonly isPending: () => Promise<boolean>;
+}
+
+/** A node that is away confirms only when it returns, so a longer wait names the node. */
+function awaitRemoval(call: Invocation, shell: Shell, { what, node, showCommand, isPending }: Removal): Promise<null> {
+  const hint = `the order stands; see: ${showCommand}`;
+  const waiting = { what, withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint };
+  const confirmed = waitFor(waiting, async () =>
+    (await isPending()) ? { waiting: `${node} has not confirmed it` } : { ready: null },
+  );
+  return noteIfSlow(shell, `waiting for ${node} to confirm; the order stands if you stop waiting`, confirmed);
+}
+
 const removeCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
@@ -34,15 +55,13 @@ const removeCopy: Run = (call, shell) =>
     await requireVolume(api, id);
     await confirmByName(shell, `this removes the copy of ${id} on ${node} for good`, node, call.switched("yes"));
     const { index } = await clientOf(api).workloads.removeVolumeCopy(id, node, once());
-    const hint = `the order stands; see: aether volume show ${id}`;
     if (removed)
-      await waitFor(
-        { what: "the copy is removed", withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint },
-        async () =>
-          (await readVolume(api, id))?.copies?.some((copy) => copy.node === node) === true
-            ? { waiting: `${node} has not confirmed it` }
-            : { ready: null },
-      );
+      await awaitRemoval(call, shell, {
+        what: "the copy is removed",
+        node,
+        showCommand: `aether volume show ${id}`,
+        isPending: async () => (await readVolume(api, id))?.copies?.some((copy) => copy.node === node) === true,
+      });
     printResult(
       call,
       shell,
@@ -64,15 +83,13 @@ const removeKeptCopy: Run = (call, shell) =>
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
     const query = (await clusterSupports(api, "keptCopyConsent")) ? { confirmVolumes: agreed.join() } : {};
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
-    const hint = `the order stands; see: aether node show ${node}`;
     if (deleted)
-      await waitFor(
-        { what: "the copy is deleted", withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint },
-        async () =>
-          (await readVolume(api, id))?.spareCopy?.migration === migration
-            ? { waiting: `${node} has not confirmed it` }
-            : { ready: null },
-      );
+      await awaitRemoval(call, shell, {
+        what: "the copy is deleted",
+        node,
+        showCommand: `aether node show ${node}`,
+        isPending: async () => (await readVolume(api, id))?.spareCopy?.migration === migration,
+      });
     printResult(
       call,
       shell,
@@ -117,16 +134,13 @@ const removeVolume: Run = (call, shell) =>
     );
     const { index } = await clientOf(api).workloads.deleteVolume(id, once());
     const deleted = !call.switched("detach");
-    const waiting = {
-      what: `${id} is deleted`,
-      withinMs: call.duration("timeout") ?? 120_000,
-      everyMs: 200,
-      hint: `the order stands; see: aether node show ${node}`,
-    };
     if (deleted)
-      await waitFor(waiting, async () =>
-        (await readVolume(api, id))?.deleting === true ? { waiting: `${node} has not confirmed it` } : { ready: null },
-      );
+      await awaitRemoval(call, shell, {
+        what: `${id} is deleted`,
+        node,
+        showCommand: `aether node show ${node}`,
+        isPending: async () => (await readVolume(api, id))?.deleting === true,
+      });
     printResult(call, shell, { id, node, index, deleted }, `volume ${id} is ${deleted ? "deleted" : "being deleted"}`);
     return exit.done;
   });

@@ -83,10 +83,12 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     await expect.poll(read, patience).toBe("ok\n1\n");
   }
 
+  const agentOf = (node: string) => operator.instances("agent-instances").find(({ name }) => name === node)!.process!;
+
   async function kill(victim: string): Promise<void> {
     if (victim === "leader") await operator.killMember((await operator.json<{ leader: string }>("cluster", "status")).leader);
     else {
-      const agent = operator.instances("agent-instances").find(({ name }) => name === victim)!.process!;
+      const agent = agentOf(victim);
       signalProcess(agent, "SIGKILL");
       await awaitEnd(agent, 30_000);
     }
@@ -102,7 +104,10 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     await expectAllRows();
     expect(await aether(`volume show ${id}`)).toContain(`${from} (folder) keeps the former data until`);
     expect(copies()).toEqual(["a1", "a2"]);
-    await aether(`volume remove ${id} --kept-copy --yes`);
+    process.kill(agentOf(from).pid, "SIGSTOP");
+    const removal = operator.begin(["volume", "remove", id, "--kept-copy", "--yes"]);
+    await removal.sees(`waiting for ${from} to confirm`).finally(() => process.kill(agentOf(from).pid, "SIGCONT"));
+    expect(await removal.ended).toMatchObject({ code: exit.done });
     expect(copies()).toEqual([otherThan(from)]);
   });
 
