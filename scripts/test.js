@@ -5,8 +5,6 @@ const [mode = "quick", ...rest] = process.argv.slice(2);
 const vitest = "node_modules/vitest/vitest.mjs";
 
 install();
-// The type check reads them.
-run("writing the stubs of released modules", ["packages/compat/src/stubs.ts"]);
 if (mode === "tools") run("installing the tools", ["scripts/tools/install.ts"]);
 else if (mode === "check") run("the check", ["scripts/check/main.ts", ...rest]);
 else if (mode === "watch") run("the tests", [vitest, "watch", "--project", "unit", ...rest]);

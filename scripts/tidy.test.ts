@@ -48,7 +48,7 @@ describe("source files", () => {
       (file) =>
         file.endsWith(".test.ts") ||
         !file.startsWith("packages/") ||
-        /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
+        /^packages\/[a-z]+\/bin\//.test(file) ||
         /^packages\/core\/src\/[a-z\d/-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/cli/src/client.ts" ||

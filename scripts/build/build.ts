@@ -8,7 +8,6 @@ import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, ren
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type OutputFile, type Plugin } from "esbuild";
 import { bundlePage as bundleConsole } from "../../packages/cli/src/workloads/console/bundle.ts";
-import { writeStubs } from "../../packages/compat/src/stubs.ts";
 import { definitionsYaml } from "../../packages/kubernetes/src/kinds/definitions.ts";
 import { embedPrograms } from "../../packages/node/src/base/build/embed-programs.ts";
 import { bundlePage } from "../../packages/node/src/monitoring/dashboard-page/bundle.ts";
@@ -50,8 +49,6 @@ const requireBuiltins: Plugin = {
 const startedAtMs = Date.now();
 const commit = readCommit();
 const sourceMaps = new Set<string>();
-
-writeStubs();
 
 const page = await bundlePage();
 const consolePage = await bundleConsole();

@@ -4,7 +4,7 @@ import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runToEnd } from "@aether/system/internal/run-to-end";
-import { checkEnvironment, checks, formatArguments, guessedSeconds, lintArguments, listStubs } from "../suites/jobs.ts";
+import { checkEnvironment, checks, formatArguments, guessedSeconds, lintArguments } from "../suites/jobs.ts";
 import { readRecord } from "../suites/record.ts";
 import { isWithin, listFiles, root } from "../suites/tree.ts";
 import { useTools } from "../tools/environment.ts";
@@ -30,7 +30,7 @@ if (values.help) {
   process.stdout.write(usage);
   process.exit(0);
 }
-const files = [...listFiles(), ...listStubs()];
+const files = listFiles();
 const changed = positionals.length > 0 ? positionals.flatMap(listNamedFiles) : listChangedFiles(values.since);
 const configuration = changed.find((file) => toolConfiguration.test(file));
 if (configuration !== undefined) refuse(`${configuration} concerns all files, so run npm test, or name other files`);

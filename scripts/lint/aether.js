@@ -24,7 +24,7 @@ const floors = {
 /** The module of cloud that sends HTTP for everybody. It loads nothing of cloud's providers. */
 const outboundClient = "@aether/cloud/internal/http/outbound";
 
-const roomOf = (file) => /packages\/(?!compat)([a-z-]+)\/src\//.exec(file)?.[1];
+const roomOf = (file) => /packages\/([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
 
 /** Calls `check(node, specifier)` for every static import, re-export and literal dynamic import. */
@@ -114,7 +114,7 @@ const graphs = new Map();
 
 const folderOrderRule = importRule(({ packages, from, to }) => {
   const prefix = `${folderOf(from)}/src/`;
-  if (isTest(from) || prefix === "compat/src/" || !to.startsWith(prefix)) return null;
+  if (isTest(from) || !to.startsWith(prefix)) return null;
   const here = partOf(from);
   const there = partOf(to);
   if (here === there || here === null || there === null || isDeclaration(to)) return null;
@@ -137,7 +137,7 @@ const entryPoints = { "node/src/daemon/": "node/src/aetherd.ts", "cli/src/main.t
 
 const entryPointsRule = importRule(({ from, to }) => {
   const [top, entry] = Object.entries(entryPoints).find(([path]) => to.startsWith(path)) ?? [];
-  if (top === undefined || from === entry || from.startsWith(top) || from.startsWith("compat/") || isTest(from)) return null;
+  if (top === undefined || from === entry || from.startsWith(top) || isTest(from)) return null;
   return `only ${entry} may import ${top}: move what is needed into a lower folder`;
 });
 
@@ -149,11 +149,11 @@ const agentApartRule = importRule(({ from, to }) => {
   return `the agent may import only itself, core, system and libraries, not ${to}: have it passed in`;
 });
 
-/** Sources and bundles must run the same code, and the stubs of old paths lead through adapters. */
-const noOldExportsRule = {
+/** Only the named exports of a package are public, so our own code takes the paths that may change. */
+const internalImportsRule = {
   create: (context) =>
     onImports((node, specifier) => {
-      if (!/^@aether\/[a-z-]+\/(?!internal\/)|\/\.?compat\/(?!src\/stubs)/.test(specifier)) return;
+      if (!/^@aether\/[a-z-]+\/(?!internal\/)/.test(specifier)) return;
       const message = `${specifier} is for programs outside this repository: import @aether/PACKAGE/internal/PATH`;
       context.report({ node, message });
     }),
@@ -320,7 +320,7 @@ export default {
     "folder-order": folderOrderRule,
     "entry-points": entryPointsRule,
     "agent-apart": agentApartRule,
-    "no-old-exports": noOldExportsRule,
+    "internal-imports": internalImportsRule,
     "one-http-client": oneHttpClientRule,
     "no-copies": noCopiesRule,
     "no-bare-levels": noBareLevelsRule,

@@ -40,7 +40,6 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["node/src/host/one.ts", "value", "../base/log.ts", "only itself, core, system and libraries"],
   ["cli/src/base/path.test.ts", "value", "@aether/store/a/one", "for programs outside"],
   ["cli/src/base/present.ts", "type", "@aether/store/internal/a/one"],
-  ["store/src/above/old.ts", "value", "../../.compat/one.ts", "for programs outside"],
   ["store/src/git/shared.ts", "value", "@aether/cloud/internal/http/outbound"],
   ["store/src/git/more.ts", "value", "@aether/cloud/internal/contract/provider", "may not import packages/cloud"],
   ["node/src/monitoring/alerts/named.ts", "request", "node:https", "knows no proxy"],

@@ -11,8 +11,7 @@ import { listFiles, root } from "../suites/tree.ts";
 const branchesMin = 40;
 const filesShown = 60;
 
-const isProduct = (file: string): boolean =>
-  /^packages\/(?!compat|sim).*\.tsx?$/.test(file) && !/\.test\.|\/testing[/.]/.test(file);
+const isProduct = (file: string): boolean => /^packages\/(?!sim).*\.tsx?$/.test(file) && !/\.test\.|\/testing[/.]/.test(file);
 
 function measure(file: string) {
   const { program, comments } = parseSync(file, readFileSync(join(root, file), "utf8"));

@@ -12,7 +12,7 @@ export const noBareLevelsRule = {
   create(context) {
     // Tests and the simulator play clusters of given levels, and the adapters keep released constants.
     const path = /.*\/packages\/([a-z]+\/(?:src|page)\/.*)/.exec(context.filename)?.[1];
-    if (path === undefined || /\.test\.|\/testing[/.]|^(?:compat|sim)\//.test(path)) return {};
+    if (path === undefined || /\.test\.|\/testing[/.]|^sim\//.test(path)) return {};
     const report = (node, fault) => context.report({ node, message: `${fault}: ${advice}` });
     const checkName = (node) => {
       if (/[lL]evel\d/.test(node.name) && !releasedNames.has(node.name)) report(node, `${node.name} is named after a level`);

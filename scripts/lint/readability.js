@@ -171,7 +171,7 @@ export const noPrivateWordsRule = {
       if (complaint !== null) report(node, name, complaint);
     };
     const pathInPackages = /.*\/packages\/([a-z]+\/(?:src|page|bin)\/.*)/.exec(context.filename)?.[1];
-    const checksDeclarations = pathInPackages !== undefined && !/\.test\.|\/testing[/.]|^compat\//.test(pathInPackages);
+    const checksDeclarations = pathInPackages !== undefined && !/\.test\.|\/testing[/.]/.test(pathInPackages);
     return {
       ...onMembers(checkAgainst(fieldWordsOfMembers)),
       ...(checksDeclarations && onDeclarations(checkAgainst(fieldWords))),

@@ -49,7 +49,7 @@ export const releasedNames = [
     },
   },
   {
-    reason: "They are released exports, or part of the type of one: packages/compat/README.md.",
+    reason: "They are in use in many files, and have yet to be renamed.",
     names: {
       "packages/cli/src/base/members/drain.ts": ["say"],
       "packages/cli/src/base/members/restart-members.ts": ["say"],
@@ -130,9 +130,6 @@ export const releasedNames = [
   {
     reason: "The type has to fit a released type, or describes the code of an earlier release.",
     names: {
-      "packages/compat/src/node/fleet/hand.ts": ["look"],
-      "packages/compat/src/node/fleet/outcome.ts": ["sight", "trouble"],
-      "packages/compat/src/node/polling.ts": ["look"],
       "packages/node/src/agent/maintenance/upgrade/trial-evaluator.ts": ["v"],
       "packages/node/src/cluster/upgrade/trial-supervisor.ts": ["look"],
       "packages/sim/src/cluster/controllers.ts": ["look"],

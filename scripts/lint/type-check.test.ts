@@ -7,23 +7,21 @@ import { expect, it, onTestFinished } from "vitest";
 import { lintArguments } from "../suites/jobs.ts";
 import { root } from "../suites/tree.ts";
 
-it("the linter fails on a type error, also in a stub that git ignores", () => {
+it("the linter fails on a type error", () => {
   const folder = mkdtempSync(join(tmpdir(), "aether-types-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const files = {
-    ".gitignore": ".compat/\nnode_modules\n",
+    ".gitignore": "node_modules\n",
     ".oxlintrc.json": JSON.stringify({ options: { typeAware: true } }),
-    "tsconfig.json": JSON.stringify({ compilerOptions: { lib: ["ES5"] }, include: ["*.ts", ".compat/*.ts"] }),
+    "tsconfig.json": JSON.stringify({ compilerOptions: { lib: ["ES5"] }, include: ["*.ts"] }),
     "rule.ts": 'export const limit: number = "none";',
-    ".compat/stub.ts": 'export type { Gone } from "@aether/gone";',
   };
-  for (const name of [".git", ".compat"]) mkdirSync(join(folder, name));
+  mkdirSync(join(folder, ".git"));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
 
-  const args = [...lintArguments, "--format", "unix", ".", ".compat/stub.ts"];
+  const args = [...lintArguments, "--format", "unix", "."];
   const { status, stdout } = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
   expect(stdout).toMatch(/rule\.ts.*TS2322/);
-  expect(stdout).toMatch(/stub\.ts.*TS2307/);
   expect(status).toBe(1);
 });

@@ -72,7 +72,7 @@ describe("paths in text", () => {
   it("of the checkout, on pages, exist", () => {
     // Capitals and wildcards stand for any name.
     const isPattern = (path: string): boolean => /[*…<{]|\/[A-Z]{3,}(?<!README)(?:[./-]|$)/.test(path);
-    const isBuilt = (path: string): boolean => /\/(?:dist|built|\.compat)\b/.test(path);
+    const isBuilt = (path: string): boolean => /\/(?:dist|built)\b/.test(path);
     const whole = findMentions(
       pages,
       /(?<![\w/.-])((?:packages|fixtures|bench|docs|scripts|packaging|\.ci)\/[\w./*…<{-]+)(?:#([\w-]+))?/g,

@@ -1,7 +1,6 @@
 /** A job is one child process: a check, the build of an image, one process test file, or a batch of unit test files. */
-import { globSync } from "node:fs";
 import type { Suite } from "./suite.ts";
-import { kindOf, listTests, root } from "./tree.ts";
+import { kindOf, listTests } from "./tree.ts";
 
 export interface Job {
   readonly suite: string;
@@ -30,13 +29,9 @@ export const formatArguments = ["node_modules/oxfmt/bin/oxfmt", "--check"];
  */
 export const checkEnvironment = { GOGC: "400", GOMEMLIMIT: "5GiB" };
 
-/** The stubs of released modules. git ignores them, so the linter takes them only by name. */
-export const listStubs = (): readonly string[] =>
-  globSync("packages/*/.compat/**/*.ts", { cwd: root }).filter((file) => !file.endsWith("/plain-names.ts"));
-
 /** Arguments of node. */
 export const checks: Readonly<Record<string, readonly string[]>> = {
-  "types-and-lint": [...lintArguments, ".", ...listStubs()],
+  "types-and-lint": [...lintArguments, "."],
   "manual-words": ["scripts/lint/manual-words.ts"],
   format: formatArguments,
 };

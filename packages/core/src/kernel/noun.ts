@@ -101,7 +101,7 @@ export interface Noun<R = unknown> extends Table<R> {
     readonly isWithheld?: (world: World) => boolean;
   };
   /** The leader runs it. */
-  readonly controller?: Controller & ReleasedControllerMembers;
+  readonly controller?: Controller;
   /** What can be wrong with its things; each is an alert rule. */
   readonly conditions?: readonly Condition<R>[];
   /** Without it no backup can restore the noun's things. */
@@ -110,10 +110,6 @@ export interface Noun<R = unknown> extends Table<R> {
   /** Its part of the HTTP API. */
   readonly routes?: readonly RouteGroup[];
 }
-
-/** Empty. The module paths of earlier releases add `watches`, which their nouns' controllers always have (packages/compat). */
-// oxlint-disable-next-line typescript/no-empty-object-type
-export interface ReleasedControllerMembers {}
 
 /** A noun as its folder declares it: `evolve` and `expand` take the union of its own events. */
 interface NounDeclaration<R, D extends TypedEventType, V> extends Omit<

@@ -44,10 +44,7 @@ export interface Due {
   readonly at: number;
 }
 
-/** Empty. The module paths of earlier releases add a member, and with it every string is a {@link TableName} (packages/compat). */
-// oxlint-disable-next-line typescript/no-empty-object-type
-export interface PlainNames {}
-export type TableName = [keyof PlainNames] extends [never] ? string & { readonly isTableName: true } : string;
+export type TableName = string & { readonly isTableName: true };
 
 /** For generic code that has a noun's name from data. Rules import the table, so that the compiler checks rows and indexes. */
 export const byName = (name: string): TableName => name as TableName;

@@ -10,26 +10,11 @@ import { summariseApi, type ApiSummary } from "./api-summary.ts";
 
 const released = (release: ReleaseFixture, file: string): string => readFileSync(join(folderOf(release), file), "utf8");
 
-/** For each released command: the module and the export that ran it. "-" where the table made the function. */
-const handlers = readFileSync(join(folderOf(releaseFixtures[0]!), "../command-handlers.txt"), "utf8")
-  .trim()
-  .split("\n")
-  .map((line) => line.split("\t") as [path: string, module: string, name: string]);
-
 function parse(words: readonly string[]): Invocation {
   const parsed = parseCommandLine(words, commands, groups);
   if (parsed.kind !== "run") throw new Error(`${words.join(" ")} shows help`);
   return parsed.call;
 }
-
-it("every released command is run by the function that ran it then", async () => {
-  for (const [path, module, name] of handlers) {
-    const command = findSpelled(path.split(" "), commands);
-    expect(command, path).toBeDefined();
-    if (module === "-") continue;
-    expect((await command!.load()).run, path).toBe(((await import(module)) as Record<string, unknown>)[name]);
-  }
-}, 120_000);
 
 it.each(releaseFixtures)("every command line that $version took names the same command, with the same values", (release) => {
   for (const line of released(release, "command-lines.txt").trim().split("\n")) {
@@ -43,26 +28,6 @@ it.each(releaseFixtures)("every command line that $version took names the same c
       const name = [...call.command.flags, ...globalFlags].find(({ short }) => `-${short}` === written)?.name ?? written.slice(2);
       expect(String(call.text(name)), `${line}: ${written}`).toBe(value === "5s" ? "5000" : (value ?? "true"));
     }
-  }
-});
-
-// `volume backup VOLUME` needs no line: the id of a volume has dots, so none is called "list".
-it.each([
-  "apps NAME",
-  "deploy NAME",
-  "fence NAME --because x",
-  "alerts silence NAME",
-  "scale NAME -n 1",
-  "rollback NAME",
-  "top NAME",
-  "volume snapshot NAME",
-  "volume snapshot NAME --name x",
-])("in `%s`, a name that has become a verb is still a name", (line) => {
-  const path = line.split(" NAME")[0]!;
-  const verbs = new Set(commands.flatMap((command) => command.path));
-  for (const name of [...verbs].filter((verb) => !handlers.some(([taken]) => taken === `${path} ${verb}`))) {
-    const call = parse(line.replace("NAME", name).split(" "));
-    expect([call.command.path, Object.values(call.args)]).toEqual([findSpelled(path.split(" "), commands)?.path, [name]]);
   }
 });
 

@@ -1,1 +1,0 @@
-export { cloudInstanceCondition as fleet } from "@aether/core/internal/cluster/cloud-instance-condition/instance-condition";
