@@ -266,4 +266,15 @@ export const featureTable = {
   applicationSnapshots: { level: 8, agents: true, title: "snapshots of applications" },
   keptCopyBesideLeftovers: { level: 8, agents: true, title: "migrations from a node that has set data of the volume aside" },
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
+
+  // Release 0.9.0
+  oneBackupPolicy: { level: 9, agents: true, title: "backup policies that are merged key by key" },
+
+  volumeTimelines: { level: 9, agents: true, title: "restores as steps of a volume's timeline" },
+
+  allSecretsWithData: { level: 9, agents: true, title: "an application's secrets in its backups" },
+
+  guardedVolumes: { level: 9, agents: true, title: "volumes that keep their mounts, paths and owners" },
+
+  keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },
 } as const satisfies Record<string, FeatureDeclaration>;

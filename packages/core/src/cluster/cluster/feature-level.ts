@@ -4,7 +4,7 @@
  */
 
 /** An object, because the bundler inlines plain numbers: tests of upgrades make a later release by editing this in the bundle. */
-const featureLevels = { oldest: 1, newest: 8 };
+const featureLevels = { oldest: 1, newest: 9 };
 
 /** The level that this build reads, and that a new cluster starts with. */
 export const featureLevel = featureLevels.newest;
