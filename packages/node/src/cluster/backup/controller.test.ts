@@ -339,7 +339,7 @@ describe("a member that does not lead", () => {
     n3.controller = fleet.controllerOf(n3, 3);
     await fleet.pass(2_000);
     expect(await n3.home.head()).toBe(fleet.row.last!.commit);
-    expect(readdirSync(join(n3.home.dir, ".."))).toEqual(["backup.git", "backup.git.aside-1"]);
+    expect(readdirSync(join(n3.home.dir, ".."))).toEqual(["backup.git", "backup.git.aside-damaged-1"]);
   });
 
   it("is not taken back by what it began to fetch before somebody brought it up to what is there now", async () => {
@@ -525,6 +525,21 @@ describe("a new leader", () => {
     const newer = await commitOn(ahead.home, "newer", clusterId);
     const note = await settleLine(home, lost, [{ node: "n2", member: 2, source }], true);
     expect(note).toContain(`the history continues from ${newer.slice(0, 12)}`);
+  });
+
+  it.each([
+    [0, 2, 4],
+    [0, 4, 2],
+    [2, 3, 4],
+    [4, 2, 3],
+  ])("takes the longest of histories with %i, %i and %i commits that have diverged", async (...lengths) => {
+    const { members } = new Fleet(false);
+    for (const [place, { home, name }] of members.entries())
+      for (let count = 0; count < lengths[place]!; count++) await commitOn(home, `${name} ${count}`, clusterId);
+    const longest = await members[lengths.indexOf(4)]!.home.head();
+    const peers = [1, 2].map((place) => ({ node: members[place]!.name, member: place + 1, source: sourceOf(members[place]!) }));
+    await settleLine(members[0]!.home, lost, peers, true);
+    expect(await members[0]!.home.head()).toBe(longest);
   });
 
   it("whose disk is empty asks again if a member's listing lacks its head, and keeps nothing of that listing", async () => {

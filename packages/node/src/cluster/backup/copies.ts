@@ -6,7 +6,7 @@ import type { NodeId } from "@aether/raft/internal/types";
 import { readManifest } from "@aether/store/internal/backup/reading";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
-import { containsAny, inspectSource, mirror, type MirrorSource } from "./mirror.ts";
+import { containsAny, inspectSource, mirror, type MirrorSource, type SourceHistory } from "./mirror.ts";
 import type { RepositoryHome, RepositoryListing } from "./repository-home.ts";
 
 /** Another member's copy. */
@@ -48,8 +48,8 @@ export async function findHolders(
 }
 
 /**
- * Fetches the last recorded commit from any member that has it. Returns "" on success; a note for people when no member that
- * answers has it, so that history continues from the local head; or null to try again (only if `patient`). Call in `exclusive`.
+ * Fetches the last recorded commit from any member that has it. Returns "" on success; a note for people when no member that answers has
+ * it, so that history continues from the longest one; or null to try again (only if `patient`). Call in `exclusive`.
  */
 export async function settleLine(
   home: RepositoryHome,
@@ -79,8 +79,9 @@ export async function settleLine(
 }
 
 /**
- * Whether the member holds `commit`, or at least more of this one's history. The last leader may have written a newer commit and not recorded
- * it, so a member can hold `commit` below its head. While `patient`, it rejects at a gap in the member's history, which may hide `commit`.
+ * Whether the member holds `commit`, continues this one's history, or has a longer one of the same cluster. The last leader may have written a
+ * newer commit and not recorded it, so a member can hold `commit` below its head. While `patient`, it rejects at a gap in the member's history,
+ * which may hide `commit`.
  */
 async function isWorthMirroring(
   home: RepositoryHome,
@@ -95,6 +96,8 @@ async function isWorthMirroring(
   if (head === null || (await holds(home, head))) return false;
   const own = await home.head();
   const sought = own === null ? [commit] : [commit, own];
+  // The own history is counted first, because the member's packs may fill its gaps.
+  const ownLength = own === null ? 0 : await countCommits(home, { head: own, shallow: "" });
   return inspectSource(home, source, listing, async () => {
     try {
       if (await containsAny(await home.repository(), { head, shallow }, sought)) return true;
@@ -102,8 +105,22 @@ async function isWorthMirroring(
       // If the gap stays, the backups above it are still better than none.
       if (patient || !(error instanceof ObjectDamaged)) throw error;
     }
-    return own === null && isBackupOf(home, head, clusterIds);
+    return (await countCommits(home, { head, shallow })) > ownLength && isBackupOf(home, head, clusterIds);
   });
+}
+
+/** Counts down to the history's cut, or to its first gap. */
+async function countCommits(home: RepositoryHome, { head, shallow }: SourceHistory): Promise<number> {
+  let count = 0;
+  try {
+    for await (const { oid } of (await home.repository()).log(Number.POSITIVE_INFINITY, head)) {
+      count++;
+      if (shallow.includes(oid)) break;
+    }
+  } catch (error) {
+    if (!(error instanceof ObjectDamaged)) throw error;
+  }
+  return count;
 }
 
 /** A member's folder may hold another cluster's backups. No backup can follow those, and all members would mirror them from the leader. */

@@ -33,6 +33,17 @@ function sourceOf(home: RepositoryHome, change: (name: string, bytes: Buffer) =>
 
 const run = async (to: RepositoryHome, source: MirrorSource) => mirror(to, source, await source.listing());
 
+const foldersBeside = (home: RepositoryHome): string[] => readdirSync(join(home.dir, "..")).toSorted();
+
+/** Adds a commit, and drops all before it. */
+async function commitAndCut(home: RepositoryHome, atSeconds: number): Promise<string> {
+  const dropped = packsOf(home);
+  const head = await commitOn(home, `kept ${atSeconds}`, undefined, atSeconds);
+  writeFileSync(join(home.dir, "shallow"), `${head}\n`);
+  for (const name of dropped) rmSync(join(home.dir, "objects/pack", name));
+  return head;
+}
+
 describe("a mirror", () => {
   it("becomes what the writer has, and fetches what is new, once", async () => {
     const writer = newHome();
@@ -68,17 +79,34 @@ describe("a mirror", () => {
     expect(line).toEqual([head]);
   });
 
-  it("that was away for longer than the history is kept gets the writer's, and keeps its own beside it", async () => {
+  it("that is often away for longer than the history is kept keeps its last two copies, and a diverged one", async () => {
     const writer = newHome();
     const member = newHome();
+    await commitOn(member, "only here");
+    const diverged = await commitOn(member, "only here, too");
     await commitOn(writer, "one");
-    await run(member, sourceOf(writer));
-    await commitOn(writer, "two");
-    const dropped = packsOf(writer);
-    const head = await commitOn(writer, "three");
-    writeFileSync(join(writer.dir, "shallow"), `${head}\n`);
-    for (const name of dropped) rmSync(join(writer.dir, "objects/pack", name));
-    expect(await run(member, sourceOf(writer))).toMatchObject({ head, aside: `${member.dir}.aside-1` });
+    const { aside } = await run(member, sourceOf(writer));
+    for (const round of [1, 2, 3]) {
+      await commitOn(writer, "missed", undefined, 100 * round);
+      const head = await commitAndCut(writer, 100 * round + 1);
+      expect(await run(member, sourceOf(writer))).toMatchObject({ head });
+    }
+    expect(await new RepositoryHome(aside!).head()).toBe(diverged);
+    expect(foldersBeside(member)).toEqual([
+      "backup.git",
+      "backup.git.aside-1",
+      "backup.git.aside-behind-2",
+      "backup.git.aside-behind-3",
+    ]);
+  });
+
+  it("has diverged if it has backups from after the writer's cut", async () => {
+    const writer = newHome();
+    const member = newHome();
+    for (const atSeconds of [100, 300]) await commitOn(member, "only here", undefined, atSeconds);
+    await commitOn(writer, "dropped");
+    await commitAndCut(writer, 200);
+    expect(await run(member, sourceOf(writer))).toMatchObject({ aside: `${member.dir}.aside-1` });
   });
 
   it("takes nothing that did not come as it was written, and keeps what it had", async () => {
@@ -134,7 +162,7 @@ describe("a mirror", () => {
     await expect((await member.repository()).commit(lost)).rejects.toThrow(/missing/);
   });
 
-  it("whose own line is another is kept beside it, the newest two", async () => {
+  it("whose own line is another is kept beside it, however often that happens", async () => {
     const member = newHome();
     for (const round of [1, 2, 3]) {
       const writer = newHome();
@@ -144,7 +172,7 @@ describe("a mirror", () => {
       expect(aside).toBe(`${member.dir}.aside-${round}`);
       expect(await member.head()).toBe(head);
     }
-    expect(readdirSync(join(member.dir, "..")).toSorted()).toEqual(["backup.git", "backup.git.aside-2", "backup.git.aside-3"]);
+    expect(foldersBeside(member)).toEqual(["backup.git", "backup.git.aside-1", "backup.git.aside-2", "backup.git.aside-3"]);
   });
 
   it("that cannot be read is kept beside a new one", async () => {
@@ -154,7 +182,7 @@ describe("a mirror", () => {
     await run(member, sourceOf(writer));
     for (const name of packsOf(member)) writeFileSync(join(member.dir, "objects/pack", name), "torn");
     const restarted = new RepositoryHome(member.dir);
-    expect(await run(restarted, sourceOf(writer))).toMatchObject({ head, aside: `${member.dir}.aside-1` });
+    expect(await run(restarted, sourceOf(writer))).toMatchObject({ head, aside: `${member.dir}.aside-damaged-1` });
   });
 });
 

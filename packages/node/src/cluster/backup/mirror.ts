@@ -7,7 +7,7 @@ import { replaceFile, withFile, type FileFolder, type OpenFile } from "@aether/s
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import { PackIndex } from "@aether/store/internal/git/pack-index";
 import type { Repository } from "@aether/store/internal/git/repository";
-import { packName, type RepositoryHome, type RepositoryListing } from "./repository-home.ts";
+import { packName, type AsideCause, type RepositoryHome, type RepositoryListing } from "./repository-home.ts";
 
 /** Another member's repository. Both reject when it does not answer or breaks off. */
 export interface MirrorSource {
@@ -19,7 +19,7 @@ export interface Mirrored {
   readonly head: string | null;
   /** Bytes that were fetched. */
   readonly bytes: number;
-  /** Where the old repository was moved because it was unreadable or its history had diverged. Null if it was only added to. */
+  /** Where the old repository was moved because it was unreadable, or the source's history does not continue it. Null if it was only added to. */
   readonly aside: string | null;
 }
 
@@ -50,12 +50,12 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
   const own = await ownHead(home);
   const { head } = listing;
   if (head === null) return { head: own === damaged ? null : own, bytes: 0, aside: null };
-  if (own === damaged) return mirrorFromScratch(home, source, listing);
+  if (own === damaged) return mirrorFromScratch(home, source, listing, "damaged");
   const bytes = await fetchMissing(home.packs, source, listing);
   const repository = await home.repository();
-  const hasDiverged = await wouldLoseHistory(repository, own, { head, shallow: listing.shallow });
-  if (hasDiverged) {
-    const again = await mirrorFromScratch(home, source, listing);
+  const cause = await findAsideCause(repository, own, { head, shallow: listing.shallow });
+  if (cause !== null) {
+    const again = await mirrorFromScratch(home, source, listing, cause);
     return { ...again, bytes: bytes + again.bytes };
   }
   // git's file `shallow` names the commits at which the history is cut off.
@@ -115,8 +115,13 @@ export async function containsAny(
   }
 }
 
-async function mirrorFromScratch(home: RepositoryHome, source: MirrorSource, listing: RepositoryListing): Promise<Mirrored> {
-  const aside = await home.moveAside();
+async function mirrorFromScratch(
+  home: RepositoryHome,
+  source: MirrorSource,
+  listing: RepositoryListing,
+  cause: AsideCause,
+): Promise<Mirrored> {
+  const aside = await home.moveAside(cause);
   return { ...(await mirror(home, source, listing)), aside };
 }
 
@@ -135,16 +140,19 @@ async function ownHead(home: RepositoryHome): Promise<string | null | typeof dam
 }
 
 /**
- * Whether the source's history contains neither this member's head nor that commit's parent. The own repository was readable before, so
- * damage is the source's.
+ * Null if the source's history contains this member's head or that commit's parent. The own repository was readable before, so damage is the
+ * source's.
  */
-async function wouldLoseHistory(repository: Repository, own: string | null, source: SourceHistory): Promise<boolean> {
+async function findAsideCause(repository: Repository, own: string | null, source: SourceHistory): Promise<AsideCause | null> {
   try {
     await repository.refresh();
     await repository.commit(source.head);
-    if (own === null) return false;
-    const { parents } = await repository.commit(own);
-    return !(await containsAny(repository, source, [own, ...parents]));
+    if (own === null) return null;
+    const { parents, at: writtenAt } = await repository.commit(own);
+    if (await containsAny(repository, source, [own, ...parents])) return null;
+    // The source has dropped the commits that would link the two histories, so only the times tell whether this one has anything to keep.
+    const [cut = ""] = source.shallow.split("\n");
+    return cut !== "" && writtenAt < (await repository.commit(cut)).at ? "behind" : "diverged";
   } catch (error) {
     if (error instanceof ObjectDamaged)
       throw new MirrorFault(`the other repository is damaged: ${error.message}`, { cause: error });

@@ -14,13 +14,16 @@ import { makeFolder } from "@aether/system/internal/durable-file";
 
 export type RepositoryListing = typeof shapes.RepositoryListing.Type;
 
+/** `behind`: all its backups are older than the oldest that the leader keeps. */
+export type AsideCause = "diverged" | "behind" | "damaged";
+
 export const packsFolder = "objects/pack";
 /** Nothing else of a repository is served or fetched. */
 export const packName = /^pack-[0-9a-f]{40}\.(?:pack|idx)$/;
 /** The bits of a mode for users that are neither the owner nor in the group. */
 const allOthers = 0o007;
-/** How many repositories that were moved aside are kept. */
-const retiredMax = 2;
+/** How many repositories are kept of those that were moved aside for one cause. A diverged one may hold the only copy of its backups. */
+const asideMax: Readonly<Record<AsideCause, number>> = { diverged: Infinity, behind: 2, damaged: 2 };
 
 export class RepositoryHome {
   readonly dir: string;
@@ -100,18 +103,18 @@ export class RepositoryHome {
   }
 
   /**
-   * Renames the repository to NAME.aside-N and returns that path, so that the next use begins an empty one. The oldest of those are removed.
-   * Call it in {@link exclusive}.
+   * Renames the repository and returns the new path, so that the next use begins an empty one. A diverged one becomes NAME.aside-N, any other
+   * NAME.aside-CAUSE-N. The oldest of the same cause are removed. Call it in {@link exclusive}.
    */
-  async moveAside(): Promise<string> {
+  async moveAside(cause: AsideCause): Promise<string> {
     const folder = dirname(this.dir);
-    const name = basename(this.dir);
-    const retiredName = new RegExp(`^${name.replaceAll(".", "\\.")}\\.aside-(\\d+)$`);
-    const numbers = (await readdir(folder)).flatMap((each) => retiredName.exec(each)?.[1] ?? []).map(Number);
+    const prefix = `${basename(this.dir)}.aside-${cause === "diverged" ? "" : `${cause}-`}`;
+    const suffixes = (await readdir(folder)).filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
+    const numbers = suffixes.filter((suffix) => /^\d+$/.test(suffix)).map(Number);
     const kept = numbers.toSorted((a, b) => b - a);
-    for (const old of kept.slice(retiredMax - 1))
-      await rm(join(folder, `${name}.aside-${old}`), { recursive: true, force: true });
-    const to = join(folder, `${name}.aside-${(kept[0] ?? 0) + 1}`);
+    for (const old of kept.slice(asideMax[cause] - 1))
+      await rm(join(folder, `${prefix}${old}`), { recursive: true, force: true });
+    const to = join(folder, `${prefix}${(kept[0] ?? 0) + 1}`);
     this.#opened = null;
     await rename(this.dir, to);
     return to;

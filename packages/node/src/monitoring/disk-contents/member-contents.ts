@@ -16,7 +16,7 @@ const folderKinds = new Map<string, ContentKind>([
   ["telemetry", "telemetry"],
   ["releases", "releases"],
 ]);
-const retiredName = /^retired-|-damaged$|\.aside-\d+$/;
+const retiredName = /^retired-|-damaged$|\.aside-(?:\w+-)?\d+$/;
 
 export async function listMemberContents({ parts, folder }: Pick<ArtifactService, "parts" | "folder">): Promise<Listing> {
   const repository = parts.backups().dir;

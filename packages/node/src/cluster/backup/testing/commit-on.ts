@@ -18,7 +18,7 @@ const manifestOf = (clusterId: string): string =>
   });
 
 /** One commit of one file, in a pack of its own, on top of what is there. With `clusterId`, that file is a manifest. */
-export async function commitOn(home: RepositoryHome, text: string, clusterId?: string): Promise<string> {
+export async function commitOn(home: RepositoryHome, text: string, clusterId?: string, atSeconds = 1): Promise<string> {
   const repository = await home.repository();
   const head = await repository.head();
   const writer = new QuickPack(repository.packFolder);
@@ -26,7 +26,7 @@ export async function commitOn(home: RepositoryHome, text: string, clusterId?: s
   const oid = writer.add({ kind: "blob", bytes: Buffer.from(file.text) });
   const tree = writer.add(encodeTree([{ name: file.name, kind: "blob", oid }]));
   const by = "Aether <aether@home>";
-  const commit = writer.add(encodeCommit({ tree, parents: head === null ? [] : [head], by, at: 1, message: text }));
+  const commit = writer.add(encodeCommit({ tree, parents: head === null ? [] : [head], by, at: atSeconds, message: text }));
   await writer.finish();
   await repository.moveHead(head, commit);
   return commit;
