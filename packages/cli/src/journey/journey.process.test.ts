@@ -174,7 +174,7 @@ function operations(): void {
     const cache = await journey.nodeOf("cache");
     const awayFromHome = home === "n1" ? "n2" : "n1";
     const node = cache === home ? awayFromHome : cache;
-    await journey.aether(`node drain ${node}`);
+    await journey.aether(`node drain ${node} --yes`);
     expect(await journey.nodeOf("cache")).not.toBe(node);
     await nextVisits(10);
     await journey.aether(`node undrain ${node}`);

@@ -187,13 +187,8 @@ async function warnOfChanges(
 const applicationsIn = (objects: readonly DeclaredObject[]): readonly DeclaredApplication[] =>
   objects.flatMap(({ kind, spec }) => (kind === "application" ? (spec as DeclaredApplication) : []));
 
-export function commitPlan(
-  { request, plan }: MadePlan,
-  rollOut: boolean,
-  { api }: Connection,
-  consent: Consent = {},
-): Promise<Written> {
-  const body = { ...withChangedSpecs(request, plan.changes), revision: plan.revision, rollOut };
+export function commitPlan({ request, plan }: MadePlan, { api }: Connection, consent: Consent = {}): Promise<Written> {
+  const body = { ...withChangedSpecs(request, plan.changes), revision: plan.revision, rollOut: plan.rollouts !== undefined };
   return sendWithConsent(consent, (fields) => clientOf(api).plans.apply(once({ body: { ...body, ...fields }, timeoutMs })));
 }
 

@@ -36,7 +36,7 @@ export async function addProjects(files: Files, session: ProjectSession, ofSops:
   const projects: ComposeBlueprint[] = [];
   for (const file of files.composeFiles) {
     const input = await readProjectInput(file, files.isCommit, session, ofSops);
-    const project = prepareProject(input, shell, () => false);
+    const project = prepareProject(input, shell, (flag) => flag === "start-empty" && call.switched(flag));
     const blueprint =
       connection === undefined ? project : await project.forCluster(connection.api, await ownTenant(connection.context));
     projects.push(project);

@@ -27,11 +27,11 @@ describe("a file that declares nothing", () => {
       );
   });
 
-  it("makes `apply` ask on a terminal, and not in a script", async () => {
+  it("makes `apply` ask on a terminal, and refuse a script", async () => {
     const apply = (inIsTerminal: boolean) =>
       aether("apply DIR", { ...web, "db.toml": "# later\n" }, { inIsTerminal, ask: async () => "n" });
     await expect(apply(true)).rejects.toThrow("not confirmed");
-    await expect(apply(false)).rejects.toThrow(/no (?:cluster|context)/);
+    await expect(apply(false)).rejects.toMatchObject({ code: 4, hint: expect.stringContaining("--yes") });
   });
 
   it("on purpose has an empty table, as the export of a cluster without machines does", async () => {

@@ -9,7 +9,7 @@ export function resourcesToCreate(settings: CloudSettings): readonly ResourceKin
   const [machine] = machinesOf(settings);
   const kinds: ResourceKind[] = [];
   if (lacksNetwork(settings)) kinds.push("network");
-  if (machine?.firewalls.length === 0) kinds.push("firewall");
+  if (machine?.firewalls.length === 0 && settings.createFirewall !== false) kinds.push("firewall");
   // An identity gives the machines rights at the vendor, so the file must ask for it.
   if (settings.createIdentity === true && !hasLeaderCredentials(settings)) kinds.push("identity");
   if (settings.createLoadBalancer === true) kinds.push("load-balancer");

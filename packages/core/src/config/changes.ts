@@ -28,6 +28,7 @@ const ofKey: Readonly<Record<string, Change>> = {
   "cloud.region": { never: "the members' machines are there" },
   "cloud.node_port": { never: "every member is reached on it" },
   "cloud.node_credentials": { never: "nodes get their credentials when they are created" },
+  "cloud.create_firewall": { never: "only bootstrap creates one; name another firewall in the vendor's section" },
   "cloud.create_identity": { never: "only bootstrap creates one; name another identity in the vendor's section" },
   "cloud.heal_after": "now",
   "cloud.load_balancer": "now",

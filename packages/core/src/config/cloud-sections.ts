@@ -158,6 +158,13 @@ export const cloud = struct({
     "How nodes authenticate to the provider. `identity`: with the machine's own identity. `forward`: with the credentials of whoever " +
       "runs this command, which are then stored on every node.",
   ),
+  create_firewall: key(
+    optional(truth),
+    "false",
+    "true",
+    "Whether bootstrap creates a firewall, unless the vendor's section names one. " +
+      "Without any, the vendor's default rules decide who reaches the machines.",
+  ),
   create_identity: key(
     optional(truth),
     "true",

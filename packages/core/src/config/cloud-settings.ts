@@ -36,6 +36,7 @@ export interface CloudSettings {
   /** How nodes authenticate to the vendor: by the machine's own identity, or with the operator's credentials, stored on each. */
   readonly nodeCredentials: "identity" | "forward";
   readonly createIdentity?: true;
+  readonly createFirewall?: false;
   readonly loadBalancer: string | null;
   /** Absent: a running cluster keeps what it has. */
   readonly createLoadBalancer?: boolean;
@@ -79,6 +80,7 @@ export function toCloudSettings(file: CloudSections): CloudSettings | null {
     ...(file.cloud.agent_login === true && { agentLogin: true }),
     healAfterMs: heal === "off" ? null : parseDuration(heal),
     nodeCredentials: credentials ?? (provider === "hetzner" ? "forward" : "identity"),
+    ...(file.cloud.create_firewall === false && { createFirewall: false }),
     ...(file.cloud.create_identity === true && { createIdentity: true }),
     loadBalancer: file.cloud.load_balancer ?? null,
     ...(file.cloud.create_load_balancer === undefined ? {} : { createLoadBalancer: file.cloud.create_load_balancer }),
@@ -111,6 +113,7 @@ export function storedSections(settings: CloudSettings): Readonly<Record<string,
     ...(settings.agentLogin && { agent_login: true }),
     heal_after: healAfterMs === null ? "off" : durationText(healAfterMs),
     node_credentials: settings.nodeCredentials,
+    ...(settings.createFirewall === false && { create_firewall: false }),
     ...(settings.createIdentity && { create_identity: true }),
     ...(loadBalancer === null ? {} : { load_balancer: loadBalancer }),
     ...(settings.createLoadBalancer === undefined ? {} : { create_load_balancer: settings.createLoadBalancer }),

@@ -105,14 +105,14 @@ it("a drain says when the members could not check every instance", async () => {
 });
 
 /** Resolves with all that was printed. A person who is asked types `answer`. */
-async function confirmAs(workload: object, { answer = "n", yes = false, inIsTerminal = true, errIsTerminal = true } = {}) {
+async function confirmAs(workload: object, { answer = "n", yes = false, inIsTerminal = true } = {}) {
   let printed = "";
   const err = (text: string): void => void (printed += text);
   const ask = async (question: string): Promise<string> => {
     err(question);
     return answer;
   };
-  await confirmStops(clusterWith(workload), { inIsTerminal, errIsTerminal, err, ask } as Shell, "n1", yes);
+  await confirmStops(clusterWith(workload), { inIsTerminal, err, ask } as Shell, ["n1"], yes);
   return printed;
 }
 
@@ -123,8 +123,12 @@ it("a person is asked before an instance is left without a node, and only then",
   expect(await confirmAs({ type: "daemon", kind: "process" })).toBe("");
 });
 
-it.each([{ yes: true }, { inIsTerminal: false }, { errIsTerminal: false }])("a script is only warned: %j", async (how) => {
-  expect(await confirmAs(withoutNode(true), how)).toMatch(/^warning: db.0 stops.*\n$/);
+it("a script needs --yes to leave an instance without a node, and only then", async () => {
+  const inScript = { inIsTerminal: false };
+  const refusal = { code: exit.rejected, hint: expect.stringContaining("--yes") };
+  await expect(confirmAs(withoutNode(true), inScript)).rejects.toMatchObject(refusal);
+  expect(await confirmAs(withoutNode(true), { ...inScript, yes: true })).toMatch(/^warning: db.0 stops.*\n$/);
+  expect(await confirmAs(withoutNode(false), inScript)).toBe("");
 });
 
 it("a drain names the DRBD snapshots that an instance leaves behind", async () => {

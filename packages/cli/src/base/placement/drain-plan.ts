@@ -37,15 +37,12 @@ export async function warnOfDeadline(api: Api, node: string, deadline: string, m
   return formatWarnings(steps) + warnings.join("");
 }
 
-/**
- * Prints those lines, and asks a person before an instance is left without a node. A script is not asked, because those that drain a
- * database's node or a last node must keep working. Nor is anybody asked who would not see the question.
- */
-export async function confirmStops(api: Api, shell: Shell, node: string, yes: boolean): Promise<void> {
-  const steps = await readSteps(api, [node]);
+/** Prints those lines, and asks before an instance is left without a node. */
+export async function confirmStops(api: Api, shell: Shell, nodes: readonly string[], yes: boolean): Promise<void> {
+  const steps = await readSteps(api, nodes);
   shell.err(formatWarnings(steps));
   const down = steps.filter(({ staysDown }) => staysDown === true);
-  if (down.length === 0 || !shell.inIsTerminal || !shell.errIsTerminal) return;
+  if (down.length === 0) return;
   await confirm(shell, `this stops ${counted(down.length, "instance")} that can run nowhere else`, yes);
 }
 

@@ -20,22 +20,23 @@ export async function confirmByName(shell: Shell, question: string, id: string, 
   if (yes) return;
   const what = withFullNames(shell, question);
   const word = withFullNames(shell, id);
-  if (!shell.inIsTerminal) throw noTerminal(what);
+  if (!shell.inIsTerminal) throw noTerminal(what, "--yes");
   const typed = await shell.ask(`${what}.\nType ${word} to go on: `);
   if (typed.trim() !== word) throw new Failure(exit.rejected, "not confirmed: nothing was changed", `the word was ${word}`);
 }
 
-/** Asks for a yes before something is changed that can be undone. */
-export async function confirm(shell: Pick<Shell, "ask"> & Partial<Shell>, what: string, yes: boolean): Promise<void> {
+/** Asks for a yes before something is changed that can be undone. A script is refused, and told the `flag` that gives `yes`. */
+export async function confirm(
+  shell: Pick<Shell, "ask"> & Partial<Shell>,
+  what: string,
+  yes: boolean,
+  flag = "--yes",
+): Promise<void> {
   if (yes) return;
-  if (shell.inIsTerminal === false) throw noTerminal(what);
+  if (shell.inIsTerminal === false) throw noTerminal(what, flag);
   const typed = await shell.ask(`${what}. Go on? [y/N] `);
   if (!/^y(es)?$/i.test(typed.trim())) throw new Failure(exit.rejected, "not confirmed: nothing was changed", "");
 }
 
-/** For an act that an earlier release did unasked, and that destroys no data: a person is asked, and a script goes on. */
-export const confirmOnTerminal = (shell: Shell, what: string, yes: boolean): Promise<void> =>
-  confirm(shell, what, yes || !shell.inIsTerminal);
-
-const noTerminal = (what: string): Failure =>
-  new Failure(exit.rejected, `${what}, and there is no terminal to confirm it on`, "add --yes if this is what you want");
+const noTerminal = (what: string, flag: string): Failure =>
+  new Failure(exit.rejected, `${what}, and there is no terminal to confirm it on`, `add ${flag} if this is what you want`);

@@ -1,6 +1,6 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { confirmVolume, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
-import { composeFlags } from "../../delivery/compose/commands.ts";
+import { composeFlags, startEmpty } from "../../delivery/compose/commands.ts";
 import { confirmCopy, copyName, files, planFlags, stage } from "../../sources/plan-flags.ts";
 
 export const applyCommands: readonly CommandSpec[] = [
@@ -38,6 +38,7 @@ export const applyCommands: readonly CommandSpec[] = [
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       confirmCopy,
       confirmVolume,
+      startEmpty,
       { ...detach, about: "do not follow workloads and deployments" },
       timeout("how long to follow a workload, a deployment or a member without progress"),
     ],

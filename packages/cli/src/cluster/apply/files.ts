@@ -4,7 +4,7 @@ import { declaresNothing } from "@aether/core/internal/sources/file/read";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
-import { confirm, confirmOnTerminal } from "../../base/terminal/confirm.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -14,7 +14,7 @@ import { commitPlan, followChanges, makePlan, parsePlanFlags, withPlans } from "
 import { requireAnswers, requireFreePorts } from "../../sources/plan-checks.ts";
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
 import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
-import { applyFleetFiles } from "./fleet-files.ts";
+import { applyFleetFiles, isAgreedTo } from "./fleet-files.ts";
 import { commitWithSecrets } from "./projects.ts";
 
 export const run: Run = async (call, shell) => {
@@ -22,7 +22,7 @@ export const run: Run = async (call, shell) => {
     throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
   const files = await readAllFiles(call, shell);
   if (files.others.some(declaresNothing) && !call.switched("dry-run"))
-    await confirmOnTerminal(shell, "a file declares nothing", call.switched("yes") || call.text("revision") !== undefined);
+    await confirm(shell, "a file declares nothing", call.switched("yes") || call.text("revision") !== undefined);
   const cluster = findClusterFile(files.clusters);
   if (cluster !== undefined && files.others.length + files.composeFiles.length === 0) {
     if ((call.text("revision") ?? call.text("owner")) !== undefined || call.switched("prune"))
@@ -43,9 +43,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   // `--revision` names the plan that a person has reviewed, and stands in for their confirmation.
   const dryRun = call.switched("dry-run");
   const reviewed = call.text("revision");
-  // As with fleet files alone, a script that does not say --yes starts no rollout of hosts.
-  const rollOut = plan.rollouts !== undefined && (call.switched("yes") || shell.inIsTerminal);
-  const warnings = [...plan.warnings, ...(rollOut || dryRun ? (plan.rollouts ?? []) : [])];
+  const warnings = [...plan.warnings, ...(plan.rollouts ?? [])];
   showPlan(made, warnings, session);
   if (plan.changes.length > 0 && (reviewed ?? plan.revision) !== plan.revision)
     throw new Failure(
@@ -63,18 +61,13 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);
   const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));
   if (!dryRun && warnings.length > 0)
-    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
+    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, isAgreedTo(plan, call));
   const isCommitted = !dryRun && plan.changes.length > 0;
-  if (isCommitted)
-    for (const project of made.projects) await project.confirmEmptyStart(call.switched("yes") || reviewed !== undefined);
+  if (isCommitted) for (const project of made.projects) await project.confirmEmptyStart();
   if (isCommitted) await made.upload();
   const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
-  const commit = async () => (isCommitted ? commitPlan(made, rollOut, connection, consent) : null);
+  const commit = async () => (isCommitted ? commitPlan(made, connection, consent) : null);
   const written = dryRun ? null : await commitWithSecrets(made, connection.api, commit);
-  if (written !== null && plan.rollouts !== undefined && !rollOut)
-    shell.err(
-      "note: without --yes or a terminal, host deployments are only stored; to roll one out: aether rollout start NAME\n",
-    );
   const result = {
     ...(call.output === "json" && planResult(made, warnings)),
     dryRun,

@@ -49,9 +49,8 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   // A revision identifies a plan. `--revision` names the one that a person has reviewed in a dry run, and stands in for their confirmation.
   const dryRun = call.switched("dry-run");
   const reviewed = call.text("revision");
-  // Release 0.5.0 only stored deployments, so a script that does not say --yes neither stops nor starts a rollout.
-  const rollOut = plan.rollouts !== undefined && (call.switched("yes") || shell.inIsTerminal);
-  const warnings = [...plan.warnings, ...(rollOut || dryRun ? (plan.rollouts ?? []) : [])];
+  const rollOut = plan.rollouts !== undefined;
+  const warnings = [...plan.warnings, ...(plan.rollouts ?? [])];
   if (call.output !== "json") shell.out(planText(changes));
   await warnOfImages(connection.api, changes, shell);
   for (const warning of warnings) shell.err(`warning: ${warning}\n`);
@@ -63,16 +62,11 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
       "stale",
     );
   if (!dryRun && warnings.length > 0)
-    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
+    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, isAgreedTo(plan, call));
   const cluster = await applyClusterFileBeside(files.cluster, connection, call, shell);
   const options = once({ body: { ...body, revision, ...(rollOut && { rollOut }) }, timeoutMs });
   const written = dryRun || changes.length === 0 ? null : await clientOf(connection.api).declarations.apply(options);
-  if (written !== null && plan.rollouts !== undefined)
-    shell.err(
-      rollOut
-        ? "to follow its host deployments: aether rollout status\n"
-        : "note: without --yes or a terminal, host deployments are only stored; to roll one out: aether rollout start NAME\n",
-    );
+  if (written !== null && rollOut) shell.err("to follow its host deployments: aether rollout status\n");
   const result = {
     revision,
     dryRun,
@@ -84,6 +78,10 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   printResult(call, shell, { ...result, unlisted: plan.unlisted, ...cluster }, summary(files, plan, written, body.prune));
   return exit.done;
 }
+
+/** `--revision` answers the plan's warnings, but starts no rollout: it stands for the files, and not for the moment at which hosts reboot. */
+export const isAgreedTo = ({ rollouts }: { readonly rollouts?: readonly string[] }, call: Invocation): boolean =>
+  call.switched("yes") || (call.text("revision") !== undefined && rollouts === undefined);
 
 async function fetchPlan(
   { documents }: Files,

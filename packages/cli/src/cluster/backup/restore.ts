@@ -3,8 +3,6 @@ import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
-import { unconfirmedVolumes } from "@aether/core/internal/storage/consent/shapes";
-import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { readOutages, awaitServing } from "../../base/placement/await-serving.ts";
@@ -76,8 +74,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
-    const confirmed = [...confirmedVolumes(call), ...warnOfKeptVolumes(call, shell, plan)];
-    const consent = await askForConsent(shell, plan.stakes, confirmed, () => [keepAdvice]);
+    const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call), () => [keepAdvice]);
     await confirm(shell, `this changes ${counted(countChanges(plan), "thing")}`, call.switched("yes"));
     try {
       const before = (await orNull(readOutages(connection.api))) ?? [];
@@ -92,14 +89,6 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
       shell.err("the cluster has changed since this was planned; the plan is now:\n");
     }
   }
-}
-
-/** A volume that is only left unused keeps its data. So a script is warned, where a terminal is asked. Returns the ids of these volumes. */
-function warnOfKeptVolumes(call: Invocation, shell: Shell, { stakes }: RestorePlan): readonly string[] {
-  if (shell.inIsTerminal || stakes === undefined) return [];
-  const unused = unconfirmedVolumes(stakes, confirmedVolumes(call)).filter(({ effect }) => effect === "unused");
-  for (const stake of unused) shell.err(`warning: ${formatVolumeAtStake(stake)}\n`);
-  return unused.map(({ volume }) => volume);
 }
 
 /** The result is printed before the wait, so that a person who interrupts the wait has the command for the undo. */

@@ -24,7 +24,7 @@ import {
   type ClusterPlan,
 } from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
-import { restoreAtLeader, verifyBackup, finishRestore, type DrillOptions } from "./from-backup.ts";
+import { restoreAtLeader, verifyBackup, finishRestore, type BackupOptions } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { provisionerFor } from "./provisioner-for.ts";
@@ -48,6 +48,7 @@ export const run: Run = async (call, shell) => {
     waitMs: call.duration("timeout") ?? null,
     rollback: call.switched("rollback"),
     ignored: call.texts("ignore-check"),
+    withoutSecrets: call.switched("without-secrets"),
   };
   const steps = new Steps(shell, asked.from !== null);
   const onInterrupt = (): void => {
@@ -72,7 +73,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** What a cluster is made of. */
-export interface Asked extends DrillOptions {
+export interface Asked extends BackupOptions {
   /** The path of the cluster's file. */
   readonly file: string;
   /** Null for an empty cluster. */

@@ -46,7 +46,9 @@ export type SourceBackup =
   | (OpenedPlace & { readonly manifest: Manifest; readonly things: readonly WantedThing[]; readonly artifactsAt?: Remote | null })
   | null;
 
-export interface DrillOptions {
+export interface BackupOptions {
+  /** The operator has agreed to a cluster that cannot read the backup's secrets. */
+  readonly withoutSecrets?: boolean;
   /** The cluster only proves the backup: it runs nothing, so it needs no secret and takes the routes as they are. */
   readonly drill?: DrillStage;
   /** The repository's credentials, if the cluster file does not name it as its remote. */
@@ -63,7 +65,7 @@ export async function verifyBackup(
   b: Bootstrap,
   place: BackupPlace,
   withArtifacts = true,
-  { drill, remote, adapt = (all) => all }: DrillOptions = {},
+  { withoutSecrets = false, drill, remote, adapt = (all) => all }: BackupOptions = {},
 ): Promise<Did<SourceBackup>> {
   const isDrill = drill !== undefined;
   const begun = b.steps.journal.fromBackup;
@@ -87,7 +89,7 @@ export async function verifyBackup(
   }
   const { index, cluster } = manifest;
   // Once the cluster has its identity, its secret can no longer be chosen.
-  if (!isDrill && b.steps.journal.identity === null) await requireOldSecret(b, cluster.name, things);
+  if (!isDrill && !withoutSecrets && b.steps.journal.identity === null) await requireOldSecret(b, cluster.name, things);
   refuseHiddenVisitors(b.plan.configuration, things);
   const fitted = isDrill ? adapt(things) : replaceCloudTls(things, b.steps.journal.provider, (text) => b.steps.warn(text));
   const later = isDrill ? { things: fitted, held: [] } : holdLaterVolumes(fitted, b.plan.configuration);

@@ -36,9 +36,13 @@ it("says nothing if the name and the secret are the old ones", async () => {
   expect(await operatorWho("no").check("shop", oldSecret)).toBe("");
 });
 
-it("warns a script of another secret or name, and says how to give the old one", async () => {
-  expect(await operatorWho().check("shop", `not-${oldSecret}`)).toContain('cluster_secret = "${secrets:old}"');
-  expect(await operatorWho().check("store", oldSecret)).toContain('name = "shop"');
+it("refuses a script that has another secret or name, and says how to give the old one", async () => {
+  const refusal = (hint: string) => ({ code: 4, hint: expect.stringContaining(hint) });
+  await expect(operatorWho().check("shop", `not-${oldSecret}`)).rejects.toMatchObject(
+    refusal('cluster_secret = "${secrets:old}"'),
+  );
+  await expect(operatorWho().check("store", oldSecret)).rejects.toMatchObject(refusal('name = "shop"'));
+  await expect(operatorWho().check("store", oldSecret)).rejects.toMatchObject(refusal("--without-secrets"));
 });
 
 it("goes on at a terminal only after a yes", async () => {

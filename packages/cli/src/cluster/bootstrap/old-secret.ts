@@ -10,13 +10,9 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { keepScreen } from "../../base/terminal/progress.ts";
-import { knownSecrets } from "../provision/cluster-plan.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 
-/**
- * A terminal asks. A script is warned, as `aether secret reseal` can open the secrets later. In a cloud, where machines bill, a script
- * whose file names no cluster secret is refused.
- */
+/** A person may go on without the secrets, as `aether secret reseal` can open them later. */
 export async function requireOldSecret(
   { plan, secret, shell }: Pick<Bootstrap, "plan" | "secret" | "shell">,
   oldName: string,
@@ -31,16 +27,11 @@ export async function requireOldSecret(
     ...(oldName === plan.name ? [] : [`write under [cluster]: name = "${printable(oldName)}"`]),
     `put the old cluster secret into ${join(secretsFolder(shell.home), "old")}, and write under [security]: cluster_secret = "\${secrets:old}"`,
     "a generated secret is in ~/.aether/clusters/NAME/secret where the old cluster was made, or where `aether cluster destroy` has said",
-    "if the old secret is lost, give a new one in the same way, and set each secret again",
+    "if the old secret is lost, add --without-secrets, and set each secret again",
   ].join("\n      ");
   keepScreen();
-  if (shell.inIsTerminal) {
-    const answer = await shell.ask(`${message}. Go on without them? [y/N] `);
-    if (/^y(es)?$/i.test(answer.trim())) return;
-    throw new Failure(exit.rejected, message, hint);
-  }
-  if (plan.cloud !== null && knownSecrets(plan, shell).clusterSecret === null) throw new Failure(exit.rejected, message, hint);
-  shell.err(`\nwarning: ${message}\n      ${hint}\n`);
+  const answer = shell.inIsTerminal ? await shell.ask(`${message}. Go on without them? [y/N] `) : "no";
+  if (!/^y(es)?$/i.test(answer.trim())) throw new Failure(exit.rejected, message, hint);
 }
 
 function countUnreadable(things: readonly WantedThing[], keyId: string): number {

@@ -53,7 +53,7 @@ async function recoverElsewhere(root: string, env: Readonly<Record<string, strin
   const disk = join(dirname(rescuer.file), "disk");
   cpSync(join(root, dirname(identity)), disk, { recursive: true });
   await notes("cluster recover --from-member n1 --yes --data-dir", disk);
-  await notes("node revoke a3");
+  await notes("node revoke a3 --yes");
   expect(await notes("cluster scale --agents 2")).toContain("are not deleted: a3\n");
   expect(await notes("cluster destroy --dry-run")).toContain("are not deleted: a1, a2, a3\n");
   await notes("cluster stop");

@@ -17,7 +17,6 @@ import { attempt, ownLabels, provider, toFailure } from "../../base/provider/pro
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
-import { openTunnelPort } from "../../base/provider/tunnel-port.ts";
 import { kindText } from "./resource-text.ts";
 import { deleteResources, findResources } from "./delete-resources.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -54,12 +53,9 @@ export async function createResources(
     if ("done" in asked) {
       resources.push(asked.done);
       created = withResource(created, asked.done);
-    } else goOnWithout(kind, asked.error, b);
+    } else if (!isOwnersNetwork(kind, asked.error)) throw creationFailure(kind, asked.error);
   }
   const configuration = withCreatedResources(b.plan.configuration, created);
-  const network = networkSettingsIn(configuration);
-  const lacksFirewall = kinds.includes("firewall") && created.firewall === undefined;
-  if (network !== undefined && lacksFirewall) await openTunnelPort(b.plan.name, settingsIn(configuration), network.port, b.shell);
   if (created.firewall !== undefined && namesNetwork(settings)) {
     const remedy = `to keep your own rules, name a firewall in [${settings.provider}]`;
     b.steps.warn(`the file names a network but no firewall, so Aether's firewall decides who reaches the machines; ${remedy}`);
@@ -129,21 +125,22 @@ function settingsIn(configuration: unknown): CloudSettings {
   return settings;
 }
 
-const consequences = {
-  network: "the machines use the vendor's default",
-  firewall: "the vendor's default rules decide who reaches the machines",
-  identity: "the leader can neither scale, heal nor open ports",
-} as const;
+/** At Azure, a network with the default name that somebody has made by hand is the one that the file means. */
+const isOwnersNetwork = (kind: ResourceKind, error: CloudError): boolean =>
+  kind === "network" && error.provider === "azure" && error._tag === "Conflict" && error.kind === "exists";
 
-/**
- * Throws unless the cluster can do without the resource. Credentials that may only make machines were enough for earlier releases, and
- * must stay enough.
- */
-function goOnWithout(kind: ResourceKind, error: CloudError, { steps }: Bootstrap): void {
-  // At Azure, a network with the default name that somebody has made by hand is the one that the file means.
-  if (kind === "network" && error.provider === "azure" && error._tag === "Conflict" && error.kind === "exists") return;
+const waysWithout: Readonly<Record<ResourceKind, string>> = {
+  network: "name a network in the vendor's section, or at Hetzner remove create_network",
+  firewall: "name a firewall in the vendor's section, or leave the machines open with [cloud] create_firewall = false",
+  identity: "name an identity in the vendor's section, or remove create_identity",
+  "load-balancer": "remove create_load_balancer",
+};
+
+function creationFailure(kind: ResourceKind, error: CloudError): Failure {
   const isOutOfReach = error._tag === "Unsupported" || (error._tag === "Auth" && error.kind === "forbidden");
-  if (kind === "load-balancer" || !isOutOfReach) throw toFailure(error);
-  const page = `docs/guides/providers/${error.provider}.md`;
-  steps.warn(`no ${kind} was created, so ${consequences[kind]} (${error.message}); see ${page}`);
+  if (!isOutOfReach) return toFailure(error);
+  const hint =
+    `give the credentials the permissions in docs/guides/providers/${error.provider}.md, and run this again\n` +
+    `      or, after aether cluster destroy, ${waysWithout[kind]}`;
+  return new Failure(exit.rejected, `cannot create the ${kindText(kind)}: ${error.message}`, hint);
 }

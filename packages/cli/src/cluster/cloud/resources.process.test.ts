@@ -62,13 +62,18 @@ it("--rollback leaves nothing, a further run creates it again, and orphans finds
   expect(leftovers()).toBe("");
 });
 
-it("credentials that may only make machines still bootstrap and destroy, with a warning", async () => {
+it("credentials that may not create a firewall get no machine, until the file declines one", async () => {
   await open(hetzner, ({ url }) =>
-    /firewalls|networks/.test(url.pathname) ? { kind: "refuse-before", status: 403, headers: {} } : undefined,
+    url.pathname.includes("firewalls") ? { kind: "refuse-before", status: 403, headers: {} } : undefined,
   );
-  const made = await stage.bootstrap();
-  expectExit(made, exit.done);
-  expect(made.stderr).toContain("no firewall was created");
+  const refused = await stage.bootstrap();
+  expectExit(refused, exit.rejected);
+  expect(refused.stderr).toMatch(/cannot create the firewall.*create_firewall = false/s);
+  expect(stage.vendor.living()).toEqual([]);
+  expectExit(await stage.run("cluster", "destroy", "prod", "--yes"), exit.done);
+
+  editFile("[cloud]\n", "[cloud]\ncreate_firewall = false\n");
+  expectExit(await stage.bootstrap(), exit.done);
   expectExit(await stage.run("cluster", "destroy", "--yes"), exit.done);
   expect(leftovers()).toBe("");
 });

@@ -51,6 +51,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     flags: [
       file("config", "FILE", "the cluster's file (cluster.toml here; one for this computer is written when there is none)"),
       file("from-backup", "REPO[@COMMIT]", "begin with this backup's state: a path or https URL; by default its newest commit"),
+      { name: "without-secrets", kind: "switch", about: "with --from-backup: go on although its secrets cannot be read" },
       { name: "dry-run", kind: "switch", about: "show what would be created and billed; create nothing" },
       {
         name: "rollback",
@@ -171,6 +172,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
       text("pool", "NAME", "in a cloud: the name in [[pools]] that --agents counts (default)"),
       texts("host", "HOST", "on hosts: use this one next; a name in [[hosts]], or [USER@]ADDRESS"),
+      { name: "yes", short: "y", kind: "switch", about: "with --members: agree to stop instances that can run nowhere else" },
       ignoreCheck,
       timeout("longest wait for one node (2m; 10m in a cloud or on hosts)"),
     ],

@@ -17,7 +17,7 @@ import { connect, type Connection } from "../../base/context/connection.ts";
 import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
-import { warnOfStops } from "../../base/placement/drain-plan.ts";
+import { confirmStops } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { followNode } from "../../base/members/row.ts";
 import { retireLocalNode, shutDown } from "../node/shutdown.ts";
@@ -121,6 +121,7 @@ function summary(name: string, total: string, { added, removed }: Changes): stri
 
 async function scaleMembers(s: Scaling, call: Invocation, size: number): Promise<Changes> {
   await refuseLosses(s, size);
+  await confirmStops(s.connection.api, s.shell, namesBeyondSize(await presentNodes(s), size), call.switched("yes"));
   if (s.journal?.hosts !== undefined)
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
@@ -188,7 +189,6 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
   // A node that never joined carries nothing: it needs no drain, and no quorum counts on it.
   const joined = node !== undefined && node.duty !== "joining";
   if (joined && node.duty !== "shutting-down") {
-    s.shell.err(await warnOfStops(s.connection.api, [name]));
     s.say(`draining ${name}`);
     await drain(s.connection.api, name, { reason, detached: false, withinMs: s.withinMs, say: s.say });
   }

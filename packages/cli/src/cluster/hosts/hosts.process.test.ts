@@ -244,7 +244,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
     });
 
     it("gives the host of a revoked agent to the next one", async () => {
-      await aether("node revoke a1");
+      await aether("node revoke a1 --yes");
       expect(await aether("cluster scale --agents 1 --host delta --timeout 90s")).toContain("added a2; removed a1");
     });
 

@@ -154,7 +154,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     const before = (await json<{ commit: string }>("backup trigger")).commit;
     await says("node label web url-");
     await says("node drain db");
-    await says("node revoke stolen --reason theft");
+    await says("node revoke stolen --reason theft --yes");
     await expect.poll(() => boxes.get("stolen")?.exitCode, patiently).toBe(72);
     await expect.poll(() => watched("db")?.duty, patiently).toBe("decommissioned");
     ({ commit } = await json<{ commit: string }>("backup trigger"));

@@ -155,12 +155,13 @@ async function* noVolumes() {
   yield Buffer.from('{"index":1,"volumes":[]}');
 }
 
-it("a revocation asks on a terminal, and goes on without one", async () => {
+it("a revocation asks on a terminal, and needs --yes without one", async () => {
   const api = { call: async () => ({ agent: { managed: false, revoked: false } }), bytes: noVolumes } as unknown as Api;
   const revoke = (inIsTerminal: boolean, typed: string, yes = false) =>
     confirmRevocation(api, { inIsTerminal, ask: async () => typed } as unknown as Shell, "db", yes);
   await expect(revoke(true, "")).rejects.toThrow("not confirmed");
-  await Promise.all([revoke(true, "db"), revoke(true, "", true), revoke(false, "")]);
+  await expect(revoke(false, "")).rejects.toMatchObject({ code: 4, hint: expect.stringContaining("--yes") });
+  await Promise.all([revoke(true, "db"), revoke(true, "", true), revoke(false, "", true)]);
 });
 
 it("the log of a revoked agent is refused with that reason", async () => {
@@ -169,7 +170,7 @@ it("the log of a revoked agent is refused with that reason", async () => {
   await expect(showAgentLog({ call } as unknown as Api, "db", 1, {} as Invocation, {} as Shell)).rejects.toThrow("it is revoked");
 });
 
-it("a revocation needs --yes only while the cluster manages the agent's machine", async () => {
+it("a revocation deletes a machine only while the cluster manages it", async () => {
   const revoke = (instances: readonly object[]) =>
     confirmRevocation(
       { call: async () => ({ agent: { managed: true }, instances }), bytes: noVolumes } as unknown as Api,
@@ -178,5 +179,5 @@ it("a revocation needs --yes only while the cluster manages the agent's machine"
       false,
     );
   await expect(revoke([{ node: "a1", agent: {}, state: "enrolled" }])).rejects.toThrow("deletes its cloud machine");
-  await revoke([]);
+  await expect(revoke([])).rejects.toThrow("its host needs a new token");
 });

@@ -173,7 +173,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       "Its services move to other nodes, its jobs finish, and its daemons stop last.\n" +
       "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it,\n" +
       "unless DRBD has a current copy elsewhere. The drain waits for a copy that is catching up.\n" +
-      "It first names the instances that will stop and can run nowhere else. On a terminal it then asks.",
+      "It asks first if instances will stop that can run nowhere else.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
       { line: "aether node drain n2 --dry-run", about: "what would move, and what would stop" },
@@ -184,7 +184,7 @@ export const nodeCommands: readonly CommandSpec[] = [
     flags: [
       deadline("then stop whatever still runs on it"),
       { name: "dry-run", kind: "switch", about: "say what would happen to its instances; change nothing" },
-      { name: "yes", short: "y", kind: "switch", about: "do not ask on a terminal" },
+      { name: "yes", short: "y", kind: "switch", about: "agree to stop instances that can run nowhere else" },
       reason,
       detach,
       timeout("how long to follow without progress (60s)"),
@@ -220,6 +220,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       },
       confirmVolume,
       deadline("drain it first, and stop whatever still runs after this time"),
+      { name: "yes", short: "y", kind: "switch", about: "with --deadline: agree to stop instances that can run nowhere else" },
       reason,
       detach,
       timeout("how long to follow (60s)"),

@@ -77,7 +77,7 @@ describe("a cluster's disks", { timeout: 180_000 }, () => {
     await aether("cluster scale --agents 1");
     await aether(`run ${write("web.toml", 'command = "echo hello; exec sleep 600"\nconstraints = { nodes = ["a1"] }')}`);
     await aether("workload stop web");
-    await aether("node drain a1");
+    await aether("node drain a1 --yes");
     await aether("node shutdown a1");
     expect(await aether("logs web --since 2020-01-01T18:04:13.123456789Z")).toContain("note: node a1 has left");
     expect(await aether("node disk")).not.toMatch(/^a1/m);

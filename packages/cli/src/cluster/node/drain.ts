@@ -31,7 +31,7 @@ export const run: Run = async (call, shell) => {
     );
     return exit.done;
   }
-  await confirmStops(connection.api, shell, name, call.switched("yes"));
+  await confirmStops(connection.api, shell, [name], call.switched("yes"));
   shell.err(await describeEntrance(connection.api, name));
   const progress = follow(shell);
   const detached = call.switched("detach");

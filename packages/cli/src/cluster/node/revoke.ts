@@ -33,7 +33,7 @@ export const run: Run = (call, shell) =>
   });
 
 /**
- * Without a terminal only the loss of a cloud machine or a volume needs --yes. A cloud machine's disk is deleted, so each of its volumes
+ * A cloud machine's disk is deleted, so each of its volumes
  * needs consent too; any other host keeps its data. Resolves with the volumes that are given up.
  */
 export async function confirmRevocation(
@@ -55,8 +55,7 @@ export async function confirmRevocation(
     return confirmDiskLoss(api, shell, name, confirmed);
   }
   if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
-  else if (shell.inIsTerminal)
-    await confirmByName(shell, `revoking ${name} cannot be undone: its host needs a new token`, name, yes);
+  else await confirmByName(shell, `revoking ${name} cannot be undone: its host needs a new token`, name, yes);
   return [];
 }
 

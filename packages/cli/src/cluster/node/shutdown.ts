@@ -12,7 +12,7 @@ import { connect } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
-import { warnOfStops } from "../../base/placement/drain-plan.ts";
+import { confirmStops } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { drain } from "../../base/members/drain.ts";
@@ -47,7 +47,7 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const options = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
   if (deadlineMs !== undefined) {
-    shell.err(await warnOfStops(connection.api, [name]));
+    await confirmStops(connection.api, shell, [name], call.switched("yes"));
     const evacuation = new Evacuation(connection.api, name, progress.tell);
     await drain(connection.api, name, {
       ...options,

@@ -116,9 +116,11 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     for (const form of [password, btoa(password)]) expect(events + Buffer.from(tag, "base64url").toString()).not.toContain(form);
   });
 
-  it("of the cluster to a time before the application keeps the volume with its password, and only warns a script", async () => {
-    const printed = await aether(`backup restore ${withoutShop} --yes`);
-    expect(printed).toMatch(/warning: volume \S*db.0.data is left unused/);
+  it("of the cluster to a time before the application keeps the volume with its password, and needs consent for it", async () => {
+    const refused = await operator.run("backup", "restore", withoutShop, "--yes");
+    expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/--confirm-volume \S*db.0.data/) });
+    const printed = await aether(`backup restore ${withoutShop} --yes --confirm-volume db.0.data`);
+    expect(printed).toMatch(/volume \S*db.0.data is left unused/);
     expect(printed).toContain("= secret shop/db stays as it is");
     await aether(`deploy ${at("shop.toml")}`);
     await expect.poll(() => visit("shop"), patiently).toBe(welcome);

@@ -10,6 +10,12 @@ export const composeFlags: readonly Flag[] = [
   { name: "profile", kind: "text", placeholder: "NAME", many: true, about: "also the Compose services of this profile" },
 ];
 
+export const startEmpty: Flag = {
+  name: "start-empty",
+  kind: "switch",
+  about: "agree that a Compose service starts without the data that it had",
+};
+
 export const importComposeCommand: CommandSpec = {
   path: ["import", "compose"],
   summary: "Write a blueprint from a Compose file",

@@ -22,7 +22,7 @@ export interface ComposeBlueprint extends Blueprint, Pick<ComposeInput["project"
   /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
   readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
   /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
-  readonly confirmEmptyStart: (isAgreed?: boolean) => Promise<void>;
+  readonly confirmEmptyStart: () => Promise<void>;
   /** Prints those that are new since the last deployment. Call it after `forCluster`. */
   readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;
   /** Call it once the cluster has taken the deployment. */
@@ -78,8 +78,7 @@ export function prepareProject(
     ...draft,
     firstUnset: input.project.firstUnset,
     storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
-    confirmEmptyStart: async (isAgreed = false) =>
-      isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell, isAgreed),
+    confirmEmptyStart: async () => (isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
     warnOfNew: async (warnings, clusterId) => {
       remember = await warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew);
       return warnings;

@@ -190,8 +190,9 @@ describe("a bound folder that is not uploaded", () => {
   }
   const content = "SQLite format 3\0";
 
-  it("gives a warning in a script, and a question on a terminal", async () => {
-    expect(await deploy({}, {})).toMatch(/warning: .*data: it has more than 32 MiB.*aether import data shop/s);
+  it("refuses a script and names the flag, and asks on a terminal", async () => {
+    await expect(deploy({}, { content })).rejects.toMatchObject({ code: 4, hint: expect.stringContaining("--start-empty") });
+    expect(await deploy({}, { typed: "y" })).toMatch(/warning: .*data: it has more than 32 MiB.*aether import data shop/s);
     await expect(deploy({}, { content, typed: "" })).rejects.toThrow("not confirmed");
   });
 
@@ -275,12 +276,12 @@ describe.each([
     expect((await deployWeb(keys, { ...removed, hostname: "rabbit" })).web.hostname).toBe("rabbit");
   });
 
-  it("is left out with a warning, and a question on a terminal, if nothing is known of that service", async () => {
+  it("is left out only with consent, if nothing is known of that service", async () => {
     const purged = { ...removed, state: "purged" } as const;
     const { web, told, confirm } = await deployWeb(keys, purged);
     expect(web.hostname).toBeUndefined();
     expect(told).toContain("under another host name");
-    await confirm(false);
+    await expect(confirm(false)).rejects.toMatchObject({ code: 4, hint: expect.stringContaining("--start-empty") });
     await expect(confirm(true)).rejects.toThrow("not confirmed");
     expect((await deployWeb(`${keys}, x-aether: { hostname: rabbit }`, purged)).web.hostname).toBe("rabbit");
   });

@@ -1,7 +1,7 @@
 /** `aether init`, `aether deploy` and `aether app …`, as data. */
 import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
-import { composeFlags } from "../compose/commands.ts";
+import { composeFlags, startEmpty } from "../compose/commands.ts";
 import { defaultTemplate, templates } from "./template-list.ts";
 
 export const blueprintDefault = "blueprint.toml";
@@ -113,7 +113,7 @@ export const deployCommands: readonly CommandSpec[] = [
       { name: "lifetime", kind: "text", placeholder: "TIME", about: "then the preview is DELETED with its volumes; or none" },
       { name: "confirm-copy", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
       ...composeFlags,
-      { name: "start-empty", kind: "switch", about: "agree that Compose folders which are not uploaded start empty" },
+      startEmpty,
       { name: "label-routes", kind: "switch", about: "give a Compose project from 0.6.0 the routes of its labels" },
       { ...yes, about: "do not ask before an update goes below min_available" },
       { name: "replace", kind: "switch", about: "first roll back what is under way" },

@@ -21,7 +21,7 @@ import type { ComposeBlueprint } from "../compose/deploy.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
-import { confirmOnTerminal } from "../../base/terminal/confirm.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { isYaml, refuseOtherKind } from "../../base/terminal/file-kind.ts";
 import { currentSpelling } from "../../base/terminal/old-spellings.ts";
@@ -77,8 +77,7 @@ export const run: Run = async (call, shell) => {
     const request = { ...unanswered, ...answered };
     if ("forCluster" in blueprint) await requireFreePorts(connection, name, request, planned);
     if ("forCluster" in blueprint && !isDry) await blueprint.confirmEmptyStart();
-    if (planned.shortfalls !== undefined && !isDry)
-      await confirmOnTerminal(shell, planned.shortfalls.join("; "), call.switched("yes"));
+    if (planned.shortfalls !== undefined && !isDry) await confirm(shell, planned.shortfalls.join("; "), call.switched("yes"));
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));

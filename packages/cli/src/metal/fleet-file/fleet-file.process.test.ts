@@ -66,9 +66,7 @@ describe("fleet files", { timeout: 180_000 }, () => {
     // The only member cannot be spared for a reboot.
     const system = 'system = { driver = "packages", packages = { curl = "8.0-1" } }';
     const file = write("hosts.toml", `[host_deployments.all]\nactivation = "switch"\n${system}`);
-    expect(await aether(`apply ${file}`), "as in 0.5.0").toContain("host deployments are only stored");
-    expect(await aether("rollout status all")).toContain("nothing starts by itself");
-    write("hosts.toml", readFileSync(file, "utf8").replace("8.0-1", "8.0-2"));
+    expect(await aether(`apply ${file}`, 4)).toMatch(/a rollout of all starts.*add --yes/s);
     expect(await aether(`apply ${file} --yes`)).toMatch(/a rollout of all starts: .* 1 node .*cannot be rolled back\n/);
     expect(await aether("rollout status all --watch", 1)).toMatch(
       /has stopped, and what failed is unchanged: 0 of 1 node done; n1: /,

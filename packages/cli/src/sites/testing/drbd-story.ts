@@ -142,11 +142,11 @@ export async function drain(site: EmulatedSite): Promise<void> {
   const { starts } = site.writes;
   await setCables(site, false);
   await untilCopy(site, secondary, "outdated");
-  await site.aether("node", "drain", primary.name, "--detach");
+  await site.aether("node", "drain", primary.name, "--yes", "--detach");
   await site.until("the drain waits", async () => /only current copy/.test(await site.aether("node", "show", primary.name)));
   await site.writesGoOn();
   await setCables(site, true);
-  await site.aether("node", "drain", primary.name, "--timeout", "10m");
+  await site.aether("node", "drain", primary.name, "--yes", "--timeout", "10m");
   assert.equal((await showVolume(site)).node, secondary.name);
   await site.until("the writer starts again", () => site.writes.starts > starts);
   await site.aether("node", "undrain", primary.name);

@@ -1,5 +1,6 @@
 import type { CommandSpec, Group } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { startEmpty } from "../../delivery/compose/commands.ts";
 import { confirmCopy, files, planFlags } from "../plan-flags.ts";
 
 export const proposalGroup: Group = { path: ["proposal"], summary: "Changes that wait for a person's approval" };
@@ -17,7 +18,7 @@ export const proposalCommands: readonly CommandSpec[] = [
       "See docs/guides/sources/proposals.md.",
     examples: [{ line: "aether proposal create blueprint.toml --reason 'web needs more memory'", about: "" }],
     args: [files],
-    flags: [{ ...reason, about: "why, for the person who approves", required: true }, ...planFlags, yes],
+    flags: [{ ...reason, about: "why, for the person who approves", required: true }, ...planFlags, startEmpty],
     outputs: tableAndJson,
     load: () => import("./create.ts"),
   },

@@ -20,7 +20,7 @@ async function propose(keys: string, reasons: readonly string[] = []): Promise<s
     changes: [{ kind: "application", name: "shop", deployments: ["web.1"] }],
     fit: { waiting: [{ name: "web", reasons }] },
   };
-  await requireProposable({ plan, projects: [project], changedSecrets: [] } as unknown as MadePlan, false);
+  await requireProposable({ plan, projects: [project], changedSecrets: [] } as unknown as MadePlan);
   return printed;
 }
 
@@ -29,8 +29,8 @@ it("a project is proposed only if a node has its port free", async () => {
   await expect(propose('ports: ["9100:80"]', ["port: 9100/tcp is in use"])).rejects.toThrow("no node has the ports of web free");
 });
 
-it("the author is warned of a folder that would start empty", async () => {
-  expect(await propose('volumes: ["./data:/data"]')).toMatch(/will find them empty:.*data/s);
+it("a script cannot propose a folder that would start empty without saying so", async () => {
+  await expect(propose('volumes: ["./data:/data"]')).rejects.toMatchObject({ hint: expect.stringContaining("--start-empty") });
 });
 
 it.for(['environment: { PASSWORD: "${UNSET}" }', "env_file: web.env"])("a variable that is not set stops it: %s", (keys) =>

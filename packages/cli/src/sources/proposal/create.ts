@@ -19,7 +19,7 @@ export const run: Run = async (call, shell) => {
   return withProposals(call, shell, async (connection) => {
     const made = await makePlan(files, { connection, call, shell });
     const { request, plan, projects } = made;
-    await requireProposable(made, call.switched("yes"));
+    await requireProposable(made);
     if (projects.length > 0) shell.err("note: a proposal carries no password; those that the cluster has stay as they are\n");
     const explainUpload = (error: unknown): never => {
       const isUpload = error instanceof Failure && error.message.includes("artifact") && files.objects.some(hasUploads);
@@ -33,7 +33,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** What only the author's computer knows of the Compose projects, and so no approval could check. */
-export async function requireProposable(made: MadePlan, isAgreed: boolean): Promise<void> {
+export async function requireProposable(made: MadePlan): Promise<void> {
   const { projects, changedSecrets } = made;
   requireFreePorts(made);
   if (changedSecrets.length > 0)
@@ -48,5 +48,5 @@ export async function requireProposable(made: MadePlan, isAgreed: boolean): Prom
       `${printable(unset)} uses a variable that is not set`,
       "for a password, any value will do: the cluster keeps its secret",
     );
-  for (const project of projects) await project.confirmEmptyStart(isAgreed);
+  for (const project of projects) await project.confirmEmptyStart();
 }

@@ -6,7 +6,8 @@ const leftBehind = [{ volume: "db.0.data", snapshot: "before-restore-0000000a", 
 it.each([
   { inIsTerminal: true, yes: false, end: "not confirmed: nothing was changed" },
   { inIsTerminal: true, yes: true, end: "goes on" },
-  { inIsTerminal: false, yes: false, end: "goes on" },
+  { inIsTerminal: false, yes: false, end: expect.stringContaining("there is no terminal to confirm it on") },
+  { inIsTerminal: false, yes: true, end: "goes on" },
 ])("a migration that ends an undo warns, and with %j a no has this effect", async ({ inIsTerminal, yes, end }) => {
   const said: string[] = [];
   const shell = { inIsTerminal, err: (text: string) => void said.push(text), ask: () => Promise.resolve("n") };
@@ -14,7 +15,7 @@ it.each([
     () => "goes on",
     (error: Error) => error.message,
   );
-  expect(ended).toBe(end);
+  expect(ended).toEqual(end);
   expect(said).toEqual([expect.stringMatching(/^warning: the restore of db.0.data can be undone .*before-restore-0000000a/)]);
 });
 

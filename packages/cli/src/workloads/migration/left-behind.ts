@@ -11,7 +11,6 @@ export const leftBehindLines = (leftBehind: readonly KeptData[] = []): readonly 
       `the restore of ${volume} can be undone until ${momentText(keptUntil)}, but not after a migration: the snapshot ${snapshot} stays behind`,
   );
 
-/** Without a terminal it only warns: the source keeps the data, and scripts that restore and then migrate must go on working. */
 export async function confirmLeftBehind(
   shell: Pick<Shell, "ask" | "err" | "inIsTerminal">,
   leftBehind: readonly KeptData[] | undefined,
@@ -19,7 +18,7 @@ export async function confirmLeftBehind(
 ): Promise<void> {
   if (leftBehind === undefined) return;
   for (const line of leftBehindLines(leftBehind)) shell.err(`warning: ${line}\n`);
-  if (shell.inIsTerminal) await confirm(shell, "The source keeps it for a day, where you can only copy it by hand", yes);
+  await confirm(shell, "The source keeps it for a day, where you can only copy it by hand", yes);
 }
 
 /** A snapshot of a DRBD volume lies below the replicated device, so the other copy does not have it. */

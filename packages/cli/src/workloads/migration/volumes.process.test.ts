@@ -98,7 +98,7 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
   it("is offered by a drain, goes to the other node, and leaves a copy there until that is removed", async () => {
     const from = (await show()).node;
     expect(await aether(`volume migrate ${id} --dry-run`)).toContain("db.0 runs while most is copied");
-    expect(await aether(`node drain ${from}`)).toContain(`aether volume migrate ${id}`);
+    expect(await aether(`node drain ${from} --yes`)).toContain(`aether volume migrate ${id}`);
     expect(await aether(`volume migrate ${id}`)).toContain(`migrated to ${otherThan(from)}`);
     await aether(`node undrain ${from}`);
     await expectAllRows();

@@ -216,7 +216,9 @@ it(
   "a cluster with another cluster secret says that it cannot read the backup's secrets, and reseals them with the old one",
   long,
   async () => {
-    const made = await heir.run("cluster", "bootstrap", "--config", heir.file, "--from-backup", repository);
+    const bootstrap = ["cluster", "bootstrap", "--config", heir.file, "--from-backup", repository];
+    expectExit(await heir.run(...bootstrap), 4);
+    const made = await heir.run(...bootstrap, "--without-secrets");
     expectExit(made, 0);
     expect(made.stderr).toContain("another cluster secret has sealed 4 secrets");
     expectExit(await heir.run("secret", "reseal", `@${join(heir.clusterFolder, "secret")}`), 1);

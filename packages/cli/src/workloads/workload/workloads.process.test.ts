@@ -229,7 +229,11 @@ describe("workloads", { timeout: 180_000 }, () => {
     const { node } = await show("hello");
     expect((await aether(`node show ${node}`)).stdout).toMatch(/reserved +cpu 0\.6, memory 160 MiB[^]*\nhello\.0 +running/);
     await run("pinned", `command = ["sleep", "600"]\nsingleton = true\nconstraints.nodes = ["${node}"]`);
-    const { stderr } = await aether(`node drain ${node}`);
+    expect(await operator.run("node", "drain", `${node}`)).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining("add --yes"),
+    });
+    const { stderr } = await aether(`node drain ${node} --yes`);
     expect(stderr).toContain("warning: pinned.0 stops and stays down, since no other node is known to fit");
     await aether("workload remove pinned --purge");
     const moved = await show("hello");

@@ -114,7 +114,7 @@ async function replace(cluster: JourneyCluster): Promise<void> {
 
 async function drainAndShutDown(cluster: JourneyCluster): Promise<void> {
   const [{ name }] = (await cluster.findMembers()).others;
-  await cluster.aether(`node drain ${name}`);
+  await cluster.aether(`node drain ${name} --yes`);
   await cluster.aether(`node shutdown ${name}`);
   await cluster.aether(`cluster scale --members ${memberCount}`);
   await expectServed(cluster);
