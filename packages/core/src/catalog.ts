@@ -362,6 +362,7 @@ const entries = [
   ["SecretReverted", { noun: "secret", times: [] }],
   ["SecretOffered", { noun: "secret", times: [] }],
   ["SecretValueKept", { noun: "secret", times: [] }],
+  ["SecretCameWithData", { noun: "secret", times: [] }],
   ["SecretStoreSet", { noun: "secret-store", times: [] }],
   ["SecretStoreRemoved", { noun: "secret-store", times: [] }],
   ["SecretVersionSeen", { noun: "secret-version", times: [] }],

@@ -272,7 +272,7 @@ export const featureTable = {
 
   volumeTimelines: { level: 9, agents: true, title: "restores as steps of a volume's timeline" },
 
-  allSecretsWithData: { level: 9, agents: true, title: "an application's secrets in its backups" },
+  allSecretsWithData: { level: 9, title: "secrets that follow a Compose project again after a restore" },
 
   guardedVolumes: { level: 9, agents: true, title: "volumes that keep their mounts, paths and owners" },
 

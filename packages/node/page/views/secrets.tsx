@@ -5,7 +5,7 @@
  * 1. In the past no secret is read, because the routes of secrets need the member's keys and so have no past.
  * 2. A secret that members use themselves gets no buttons, only the command that sets it.
  * 3. Any other secret can be set, also one that was removed or has never existed.
- * 4. A secret can be removed only while it exists and nothing uses it.
+ * 4. A secret can be removed only while it exists and nothing uses it. If kept data may need it, the person types its name.
  *
  * Every button is an `Action`, which is not drawn unless `mayChange()`: not for a viewer, in the past, offline or without a quorum.
  */
@@ -21,6 +21,8 @@ import type { View } from "../data/views.ts";
 import { Action, type Running } from "../parts/action.tsx";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Check, Field, Select, type Answers } from "../parts/form.tsx";
+import { TypedName } from "../parts/guards.tsx";
+import { withQuery } from "../text/place.ts";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { base64Of } from "../text/bytes.ts";
 import { aether } from "../text/command.ts";
@@ -151,6 +153,7 @@ function Secret({ id }: { readonly id: string }) {
   const isPresent = secret !== undefined && !isAbsent;
   const canSet = !isReserved && (isPresent || isAbsent);
   const canRemove = !isReserved && isPresent && secret.usedBy.length === 0;
+  const heldBy = secret?.heldBy;
   return (
     <>
       <Heading title={id} status={secret && <Status of={secret.state} tone={stateTones[secret.state]} />}>
@@ -160,12 +163,18 @@ function Secret({ id }: { readonly id: string }) {
             label="Remove"
             question={`Remove ${id}?`}
             kind="danger"
-            command={aether`secret remove ${id}`}
-            path={apiPaths.secrets.remove(id)}
+            command={heldBy === undefined ? aether`secret remove ${id}` : aether`secret remove ${id} --force`}
+            path={withQuery(apiPaths.secrets.remove(id), { force: heldBy && "true" })}
             method="DELETE"
             done={`${id} is removed.`}
           >
             <p>Nothing uses it. Its value cannot be read back first.</p>
+            {heldBy !== undefined && (
+              <>
+                <p>The data in {heldBy.join(", ")} may need it.</p>
+                <TypedName name={id} />
+              </>
+            )}
           </Action>
         )}
       </Heading>

@@ -24,7 +24,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { withFlags } from "../../base/terminal/with-flags.ts";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
 import { bringBack, describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
-import { readCatalogs, withBackups } from "../../storage/volume/backup-api.ts";
+import { readCatalog, withBackups } from "../../storage/volume/backup-api.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
@@ -80,14 +80,13 @@ async function requireMachines(api: Api): Promise<void> {
 }
 
 async function planVolumes(api: Api, node: string): Promise<readonly VolumeRecovery[]> {
-  const catalogs = await readCatalogs(api, undefined);
   const others = (await readActiveAgents(api)).filter(({ name, agent }) => name !== node && agent?.contact === "reachable");
   const answeringNodes = others.map(({ name }) => name);
   const plan: VolumeRecovery[] = [];
   const { items } = await allItems(api, volumesRoute, {});
   for (const volume of items.filter((each) => isLostWith(node, each))) {
-    const { backups = [], restoredAt } = catalogs.get(volume.id) ?? {};
-    plan.push(planRecovery(volume, { backups, restoredAt, answeringNodes, hasReadyPeers: await hasReadyPeers(api, volume) }));
+    const catalog = await readCatalog(api, volume.id);
+    plan.push(planRecovery(volume, { ...catalog, answeringNodes, hasReadyPeers: await hasReadyPeers(api, volume) }));
   }
   return plan;
 }

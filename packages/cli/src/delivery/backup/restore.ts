@@ -76,7 +76,7 @@ async function chooseSnapshot(target: Target, snapshot: string): Promise<Choice>
   const shown = await readSnapshots(target);
   const { at, volumes, obstacle } = findSnapshot(target, shown, snapshot);
   refuseBy(obstacle);
-  const plan = formatSetRestorePlan(shown.volumes, volumes) + formatLeftOutDisks(shown);
+  const plan = formatSetRestorePlan(shown.volumes, volumes, at) + formatLeftOutDisks(shown);
   const consent = repeatPlan(shown.volumes, volumes);
   return { source: { snapshot }, what: `snapshot ${snapshot} of ${momentText(at)}`, volumes, plan, consent };
 }
@@ -90,11 +90,12 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
   // Choosing the backup may have read the repository for the first time, so the volumes' last backups are asked for again.
   const known = await readSets(target);
   const volumes = found.volumes.map(({ volume }) => volume);
+  const dataAt = found.madeFor === undefined ? found.at : undefined;
   return {
     source: { backup: found.id },
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes,
-    plan: formatSetRestorePlan(known.volumes, volumes) + leftOutText(known, "the restore does not change"),
+    plan: formatSetRestorePlan(known.volumes, volumes, dataAt) + leftOutText(known, "the restore does not change"),
     consent: consentToSet(known, volumes),
   };
 }

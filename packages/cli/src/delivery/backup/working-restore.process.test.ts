@@ -122,6 +122,11 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     const printed = await aether(`backup restore ${withoutShop} --yes --confirm-volume db.0.data`);
     expect(printed).toMatch(/volume \S*db.0.data is left unused/);
     expect(printed).toContain("= secret shop/db stays as it is");
+    await expect.poll(() => aether("secret list -o json"), patiently).not.toContain("workload ");
+    expect(await operator.run("secret", "remove", "shop/db")).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining("--force"),
+    });
     await aether(`deploy ${at("shop.toml")}`);
     await expect.poll(() => visit("shop"), patiently).toBe(welcome);
   });
@@ -152,5 +157,22 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     expect(await visit("shop")).toBe(welcome);
     await aether("volume restore ran.0.data --yes");
     expect(await aether("volume list")).not.toContain("old-cluster");
+  });
+
+  it("brings back a password that a person has chosen and changed since, and its plan says so", async () => {
+    writeFileSync(at("chosen.toml"), blueprint().replace(/^generated_secrets.*\n/m, ""));
+    await aether(`secret set chosen/db @${at("password")}`);
+    await aether(`deploy ${at("chosen.toml")} --name chosen`);
+    await expect.poll(() => visit("chosen"), patiently).toBe("welcome pa55word");
+    await aether("app backup create chosen");
+    writeFileSync(at("changed"), "changed");
+    await operator.succeed("exec", "chosen/db", "--", "sh", "-c", "printf changed > data/password");
+    await aether(`secret set chosen/db @${at("changed")}`);
+    await expect.poll(() => visit("chosen"), patiently).toBe("welcome changed");
+
+    expect(await aether("app restore chosen --yes")).toContain("the secret chosen/db was set later, and goes back");
+    expect(await visit("chosen")).toBe("welcome pa55word");
+    await aether("app restore chosen --undo --yes");
+    expect(await visit("chosen")).toBe("welcome changed");
   });
 });

@@ -7,7 +7,7 @@ import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
 
 /** The lines about secrets, where the cluster answers each offer with `outcome`. */
-async function deploy(service: string, outcome: OfferOutcome, featureLevel = 7): Promise<string> {
+async function deploy(service: string, outcome: OfferOutcome, featureLevel = 7, more = {}): Promise<string> {
   const folder = projectWith({
     "compose.yaml": `services:\n  db: ${service}\nsecrets: { key: { file: key } }`,
     ".env": "DB_PASS=hunter22",
@@ -16,7 +16,7 @@ async function deploy(service: string, outcome: OfferOutcome, featureLevel = 7):
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
   const lines: string[] = [];
   const shell = { env: {}, err: (text: string) => lines.push(text) } as unknown as Shell;
-  const api = { call: async () => ({ featureLevel, answer: { outcome } }) } as unknown as Api;
+  const api = { call: async () => ({ featureLevel, answer: { outcome, ...more } }) } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {});
   await blueprint.storeSecrets(api, false);
   return [...blueprint.warnings.filter((warning) => warning.includes("secret shop/DB_PASS")), ...lines].join("");
@@ -39,6 +39,12 @@ it.each([
   "{ image: mariadb, secrets: [key], environment: [MARIADB_ROOT_PASSWORD_FILE=/run/secrets/key] }",
 ])("a database does not take a changed first password by itself, and the command says so: %s", async (service) => {
   expect(await deploy(service, "changed")).toContain("warning: db reads that password only when it creates its data");
+});
+
+it("a password that came back with restored data is named, with the way to the project's", async () => {
+  expect(
+    await deploy("{ image: postgres, environment: [POSTGRES_PASSWORD=$DB_PASS] }", "kept", 9, { cameWithData: true }),
+  ).toMatch(/keeps the value that came back with the restored data.*inside db first.*aether secret set shop\/DB_PASS -/);
 });
 
 it("a value that the cluster keeps is warned of, with the command that changes it", async () => {

@@ -1,6 +1,7 @@
 /** Brings a Compose project's passwords and secret files into the cluster: docs/handbook/compose.md#when-a-password-changes. */
 import { levelFor } from "@aether/core/internal/kernel/features";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { isFirstPasswordVariable } from "@aether/core/internal/workloads/secret/places";
 import type { OfferOutcome } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -14,11 +15,9 @@ import type { Imported } from "@aether/node/internal/delivery/compose/to-bluepri
 export interface StoredSecret {
   readonly name: string;
   readonly outcome: OfferOutcome;
+  /** The secret keeps a value that has come back with restored data. */
+  readonly cameWithData?: true;
 }
-
-/** The official images of databases read these only when they find no data. */
-const firstPassword =
-  /^(?:POSTGRES_PASSWORD|(?:MYSQL|MARIADB)(?:_ROOT)?_PASSWORD|MONGO_INITDB_ROOT_PASSWORD|RABBITMQ_DEFAULT_PASS)(?:_FILE)?$/;
 
 /** Says nothing of a secret for which the project has the value that it had at the last deployment. */
 export async function storeSecrets(
@@ -45,11 +44,10 @@ export async function storeSecrets(
       continue;
     }
     if (!canOffer && !dryRun) await clientOf(api).secrets.set(name, once({ body: { base64 } }));
-    const outcome = canOffer
-      ? (await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } }))).answer.outcome
-      : "created";
-    stored.push({ name, outcome });
-    for (const line of describeOutcome({ name, outcome }, findDatabase(imported, own), dryRun)) shell.err(`${printable(line)}\n`);
+    const offer = canOffer ? await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } })) : undefined;
+    const secret: StoredSecret = { name, outcome: "created", ...offer?.answer };
+    stored.push(secret);
+    for (const line of describeOutcome(secret, findDatabase(imported, own), dryRun)) shell.err(`${printable(line)}\n`);
   }
   return stored;
 }
@@ -61,9 +59,18 @@ const readSecretFile = (file: string, exists: () => Promise<boolean>) =>
     throw error;
   });
 
-function describeOutcome({ name, outcome }: StoredSecret, database: string | undefined, dryRun: boolean): readonly string[] {
+function describeOutcome(
+  { name, outcome, cameWithData }: StoredSecret,
+  database: string | undefined,
+  dryRun: boolean,
+): readonly string[] {
   if (outcome === "unchanged") return [];
   if (outcome === "created") return [`the secret ${name} ${dryRun ? "would be" : "is"} set`];
+  if (cameWithData === true)
+    return [
+      `note: the secret ${name} keeps the value that came back with the restored data, and the project has another; ` +
+        `to take the project's, change it inside ${database ?? "the data"} first, and then: aether secret set ${name} -`,
+    ];
   if (outcome === "kept")
     return [
       `warning: the project has another value for the secret ${name}, which keeps its own: ` +
@@ -84,7 +91,9 @@ function findDatabase({ blueprint }: Imported, secret: string): string | undefin
   const reference = `\${secrets:${secret}}`;
   return blueprint.services.find(({ workload: { file } }) => {
     const paths = (file.files ?? []).filter(({ content }) => content === reference).map(({ path }) => path);
-    const values = Object.entries(file.environment ?? {}).flatMap(([name, value]) => (firstPassword.test(name) ? [value] : []));
+    const values = Object.entries(file.environment ?? {}).flatMap(([name, value]) =>
+      isFirstPasswordVariable(name) ? [value] : [],
+    );
     return values.some((value) => value.includes(reference) || paths.includes(value));
   })?.name;
 }

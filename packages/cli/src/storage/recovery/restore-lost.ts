@@ -19,6 +19,7 @@ import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
 import { foreignText, newerForeignText } from "../volume/backup-text.ts";
+import { formatRestoredSecrets } from "../volume/secrets-text.ts";
 import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
 
 export interface RestoredData {
@@ -135,5 +136,7 @@ async function restoreWhole(session: Session, application: string, sets: SetsSho
   const restored = whole.volumes.map(({ volume }) => volume);
   const body = { backup: whole.id, ...consentToSet(sets, restored) };
   const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
-  for (const job of requested?.answer.jobs ?? []) await orNull(awaitJob(session, job));
+  const ended = [];
+  for (const job of requested?.answer.jobs ?? []) ended.push(await orNull(awaitJob(session, job)));
+  session.shell.err(formatRestoredSecrets(ended.flatMap((job) => job?.outcome ?? [])));
 }

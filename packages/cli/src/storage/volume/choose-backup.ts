@@ -11,6 +11,8 @@ export interface BackupChoice {
   readonly from: string;
   readonly backup: string;
   readonly what: string;
+  /** Of a known backup of the volume itself. */
+  readonly at?: number | undefined;
   /** For the guest's files in a machine's backup: the disk that holds them. */
   readonly disk?: string;
 }
@@ -26,10 +28,11 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
   if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
     throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
   const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
-  const choice = (backup: string, text: string): BackupChoice => ({
+  const choice = (backup: string, known: Backup | undefined): BackupChoice => ({
     from,
     backup,
-    what: `${from === id ? "" : `${from}'s `}backup ${text}`,
+    what: `${from === id ? "" : `${from}'s `}backup ${known === undefined ? backup : backupText(known)}`,
+    at: from === id ? known?.at : undefined,
   });
   const newestChoice = (backup: Backup, foreign: readonly Backup[] = []): BackupChoice => {
     session.shell.err(newerForeignText(foreign, backup.at, until));
@@ -37,13 +40,13 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
       session.shell.err(
         `warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`,
       );
-    return choice(backup.id, backupText(backup));
+    return choice(backup.id, backup);
   };
   const catalog = await readCatalog(api, id);
   session.shell.err(warningsOf(catalog));
   const known = pick(from === id ? catalog.backups : []);
   // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
-  if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
+  if (named !== undefined) return choice(named, known);
   if (known !== undefined) return newestChoice(known, catalog.foreign);
   const { backups, foreign, others = [] } = await listBackups(session, id, from);
   const found = pick(backups);

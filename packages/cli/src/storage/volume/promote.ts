@@ -8,7 +8,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume } from "../../base/placement/volumes.ts";
-import type { Session } from "./backup-api.ts";
+import { readCatalog, type Session } from "./backup-api.ts";
+import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 /** `aether volume promote ID`. */
 export const run: Run = (call, shell) =>
@@ -19,6 +20,7 @@ export const run: Run = (call, shell) =>
     if (replication === null) throw new Failure(exit.rejected, `volume ${id} is not replicated`, hint);
     const { node, asOf, lossMs, promotable, promoting } = replication;
     const copy = `the copy of ${momentText(asOf ?? 0)} on ${node}, which lacks ${lossText(lossMs)}`;
+    if (promotable) shell.err(formatPlannedSecrets([(await readCatalog(api, id)).restorePlan], asOf ?? undefined));
     if (promotable && !promoting) await confirmByName(shell, `${id} would go on with ${copy}`, id, call.switched("yes"));
     // If the replica is not promotable, the user confirmed nothing, so no loss is accepted. The leader's refusal gives the reason.
     const options = once({ body: { maxLossMs: promotable ? (lossMs ?? 0) : 0 } });

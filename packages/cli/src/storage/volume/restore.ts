@@ -25,6 +25,8 @@ import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/ba
 interface Choice {
   readonly task: JobTask;
   readonly what: string;
+  /** When the data was the volume's, if that is known. */
+  readonly at?: number | undefined;
 }
 
 /** `aether volume restore ID`. */
@@ -38,7 +40,7 @@ export async function restoreVolume(session: Session): Promise<void> {
   const to = call.text("to");
   if (to !== undefined) return await restoreAllHere(session, id, paths, to);
   await checkPaths(session, paths);
-  const { task, what } = await chooseSource(session, id, paths);
+  const { task, what, at } = await chooseSource(session, id, paths);
   const path = paths.join(", ");
   const volume = await readVolume(api, id);
   const { restorePlan } = await readCatalog(api, id);
@@ -48,7 +50,7 @@ export async function restoreVolume(session: Session): Promise<void> {
   if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, targetNode)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
-  shell.err(isPartial(task) ? omittedJournalsText(restorePlan) : formatPlannedSecrets([restorePlan]));
+  shell.err(isPartial(task) ? omittedJournalsText(restorePlan) : formatPlannedSecrets([restorePlan], at));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
   const awaitInstances = await prepareWait(session, [id]);
@@ -114,10 +116,10 @@ async function chooseSource(session: Session, id: string, [path, ...morePaths]: 
   const snapshot = session.call.text("snapshot");
   if (session.call.switched("undo")) return chooseKeptData(session, id);
   if (snapshot !== undefined) return chooseSnapshot(session, id, snapshot);
-  const { from, backup, what } = await chooseBackup(session, id);
+  const { from, backup, what, at } = await chooseBackup(session, id);
   const node = session.call.text("node");
   const paths = { ...(path !== undefined && { path }), ...(morePaths.length > 0 && { morePaths }) };
-  return { task: { kind: "restore", from, backup, ...(node !== undefined && { node }), ...paths }, what };
+  return { task: { kind: "restore", from, backup, ...(node !== undefined && { node }), ...paths }, what, at };
 }
 
 async function chooseKeptData({ api }: Session, id: string): Promise<Choice> {
@@ -135,7 +137,7 @@ async function chooseSnapshot({ api }: Session, id: string, name: string): Promi
   const found = (await readCatalog(api, id)).snapshots.find((each) => each.name === checkedSnapshot(name));
   if (found === undefined)
     throw new Failure(exit.notFound, `${id} has no snapshot ${JSON.stringify(name)}`, `see: aether volume backup list ${id}`);
-  return { task: { kind: "rollback", name }, what: `snapshot ${name} of ${momentText(found.at)}` };
+  return { task: { kind: "rollback", name }, what: `snapshot ${name} of ${momentText(found.at)}`, at: found.at };
 }
 
 async function chooseSetAside({ api }: Session, id: string, named: string): Promise<Choice> {

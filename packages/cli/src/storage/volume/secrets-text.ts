@@ -1,4 +1,4 @@
-/** What a restore says about the generated secrets that go with its data. */
+/** What a restore says about the secrets that go with its data. */
 import type { Outcome, SecretOutcome } from "@aether/core/internal/storage/job/shapes";
 
 /** Of the jobs that restore several volumes, only the last one sets the secret. */

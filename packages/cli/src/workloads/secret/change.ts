@@ -2,13 +2,14 @@
 import { randomUUID } from "node:crypto";
 import { parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import { clientOf, once } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
 import { withSecrets } from "./connection.ts";
 import { listPasswordWarnings } from "./route-passwords.ts";
@@ -32,7 +33,7 @@ export const set: Run = async (call, shell) => {
       : [`secret ${name} has this value already`];
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
-      shell.err(`warning: the data in ${some(heldBy)} may hold the earlier value; change it there too\n`);
+      shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
     for (const warning of await listPasswordWarnings(api, name, value.toString())) shell.err(`warning: ${warning}\n`);
     return exit.done;
   });
@@ -41,19 +42,22 @@ export const set: Run = async (call, shell) => {
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const name = parseSecretPath(call);
-    const heldBy = (await orNull(clientOf(api).secrets.get(name)))?.heldBy;
-    if (heldBy !== undefined) {
-      const risk = `the data in ${some(heldBy)} may need the value of ${name}, and a value that is generated later will differ`;
-      if (shell.inIsTerminal && !call.switched("force")) await confirm(shell, risk, call.switched("yes"));
-      else shell.err(`warning: ${risk}\n`);
-    }
+    const force = call.switched("force") || (await confirmLossForData(api, shell, name, call.switched("yes")));
     const { index } = await clientOf(api).secrets.remove(name, {
-      query: { force: `${call.switched("force")}` },
+      query: { force: `${force}` },
       idempotencyKey: randomUUID(),
     });
     printResult(call, shell, { name, index }, `secret ${name} is removed`);
     return exit.done;
   });
+
+/** Whether a person has agreed that kept data loses its secret. Without that, the member refuses. No answer removes a secret that is in use. */
+async function confirmLossForData(api: Api, shell: Shell, name: string, yes: boolean): Promise<boolean> {
+  const secret = await orNull(clientOf(api).secrets.get(name));
+  if (secret?.heldBy === undefined || secret.usedBy.length > 0 || !(shell.inIsTerminal || yes)) return false;
+  await confirm(shell, `the data in ${some(secret.heldBy)} may need the secret ${name}, whose value no command shows`, yes);
+  return true;
+}
 
 export const reseal: Run = async (call, shell) => {
   const clusterSecret = decodeOrFail(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");

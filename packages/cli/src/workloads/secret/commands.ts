@@ -46,7 +46,7 @@ export const secretCommands: readonly CommandSpec[] = [
     summary: "Remove a secret that nothing uses",
     examples: [{ line: "aether secret remove db/password", about: "" }],
     args: [name],
-    flags: [{ name: "force", kind: "switch", about: "although it is in use; the next start of those workloads fails" }, yes],
+    flags: [{ name: "force", kind: "switch", about: "although it is in use, or the data of a volume may need it" }, yes],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./change.ts")).remove }),
   },

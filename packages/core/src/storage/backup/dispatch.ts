@@ -38,7 +38,7 @@ import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { computeDrillRoom } from "./drills.ts";
-import { secretTerms } from "./generated-secrets.ts";
+import { secretTerms } from "./data-secrets.ts";
 import { keepingTerms, whyNotKept } from "./replaced-data.ts";
 import { keptCopyRefusal } from "./set-aside.ts";
 import { catalogOf } from "./state.ts";

@@ -5,7 +5,7 @@
  * 2. After a swap, the loss of the replica.
  * 3. The changes to the volume's catalog: first its snapshots, then its backups. A new backup also queues its upkeep.
  * 4. The snapshot in which a restore or a rollback has kept the data that it replaced.
- * 5. The generated secrets that come back with the data.
+ * 5. The secrets that come back with the data.
  *
  * A job can have made something and still have a fault, such as that of its second hook. So steps 2 to 4 do not ask whether the job succeeded.
  */
@@ -23,7 +23,7 @@ import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
 import { inOrderOfAge } from "./dates.ts";
 import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
-import { restoreSecrets } from "./generated-secrets.ts";
+import { restoreSecrets } from "./data-secrets.ts";
 import { listKeptData } from "./replaced-data.ts";
 import { endJob, jobId, jobsOf, request } from "./review.ts";
 import { recordMissedSets } from "./sets/missed.ts";

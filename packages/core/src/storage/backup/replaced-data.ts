@@ -9,6 +9,7 @@ import { levelFor } from "../../kernel/features.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
+import { showSecretsSetAt } from "../../workloads/secret/with-data.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { Terms } from "../job/events.ts";
 import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
@@ -18,7 +19,6 @@ import { describeVolume } from "../consent/volume.ts";
 import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
-import { listHeldSecrets } from "./generated-secrets.ts";
 import { isDataGone } from "./gone-data.ts";
 import type { RestorePlan } from "./shapes.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
@@ -54,9 +54,10 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   const { node, driver } = volume.row;
   const staysThere = isShared(driver) || isResponding(world, node);
   const excluded = excludedFoldersOf(world, id);
-  const secrets = listHeldSecrets(world, id);
+  const secretsSetAt = showSecretsSetAt(world, id);
+  const secrets = Object.keys(secretsSetAt);
   return {
-    ...(secrets.length > 0 && { secrets }),
+    ...(secrets.length > 0 && { secrets, secretsSetAt }),
     ...(excluded.length > 0 && { excluded }),
     ...(!agentSupports(world, node, "databaseJournals") && { omitsJournals: true }),
     replaces: formatData(describeVolume(world, volume, "deleted")),

@@ -44,8 +44,10 @@ export const RestorePlan = Schema.Struct({
   omitsJournals: Schema.optionalKey(Schema.Literal(true)),
   /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
   excluded: Schema.optionalKey(Schema.Array(Text)),
-  /** The generated secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
+  /** The secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
   secrets: Schema.optionalKey(Schema.Array(Text)),
+  /** When each of them was last set. The volume's own data of a later time has the present value. */
+  secretsSetAt: Schema.optionalKey(Schema.Record(Text, Count)),
 });
 export type RestorePlan = typeof RestorePlan.Type;
 

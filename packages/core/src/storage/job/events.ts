@@ -71,7 +71,7 @@ export const Terms = Schema.Struct({
   owner: Schema.optionalKey(Owner),
   /** What a drill holds of its node. Feature level 7. */
   room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
-  /** Of a backup or a restore: the generated secrets that go with the data. Feature level 8. */
+  /** Of a backup or a restore: the secrets that go with the data. Feature level 8. */
   secrets: Schema.optionalKey(listOf(CarriedSecret, carriedSecretsMax)),
 });
 export type Terms = typeof Terms.Type;

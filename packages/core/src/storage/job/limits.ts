@@ -34,7 +34,7 @@ export const followedFault = "it was given up with the other volumes, because ";
 export const allDisksOf = (instance: string): string => `${instance}.all-disks`;
 export const isAllDisks = (id: string): boolean => id.endsWith(".all-disks");
 
-/** The generated secrets in one backup, and the size of each. They are one argument of restic, which Linux limits to 128 KiB. */
+/** The secrets in one backup, and the size of each. They are one argument of restic, which Linux limits to 128 KiB. */
 export const carriedSecretsMax = 32;
 export const carriedSecretBytesMax = 1_024;
 

@@ -200,11 +200,11 @@ export type Snapshot = typeof Snapshot.Type;
 export const Progress = Schema.Struct({ step: text(100), doneBytes: optional(Index), totalBytes: optional(Index) });
 export type Progress = typeof Progress.Type;
 
-/** A generated secret that goes with a volume's data. `use`, such as "db PASSWORD 0", is the same in each copy of the application. */
+/** A secret that goes with a volume's data. `use`, such as "db PASSWORD 0", is the same in each copy of the application. */
 export const CarriedSecret = Schema.Struct({ path: SecretPath, use: text(256) });
 export type CarriedSecret = typeof CarriedSecret.Type;
 
-/** What has become of a generated secret whose present value may not be that of the restored data. */
+/** What has become of a secret whose present value may not be that of the restored data. */
 export const SecretOutcome = Schema.Union([
   /** The secret stays if the value of the data is `unknown`, or if it is `shared` with an application that does not use the data. */
   Schema.Struct({ path: SecretPath, state: Schema.Literals(["restored", "unknown", "shared"]) }),
@@ -251,9 +251,9 @@ export const Outcome = Schema.Struct({
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
   /** The `before` hook has ended with 0, but may not have done its work. Feature level 8. */
   hookWarning: optional(Fault),
-  /** Of a backup: the generated secrets that the node could not read. Feature level 8. */
+  /** Of a backup: the secrets that the node could not read. Feature level 8. */
   missingSecrets: optional(listOf(SecretPath, carriedSecretsMax)),
-  /** From the node of a restore: the generated secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */
+  /** From the node of a restore: the secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */
   sealedSecrets: optional(listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), carriedSecretsMax)),
   secrets: optional(listOf(SecretOutcome, carriedSecretsMax)),
 });

@@ -9,7 +9,8 @@
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
-import type { CatalogShown, JobShown } from "../backup/shapes.ts";
+import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
+import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
 
@@ -32,6 +33,8 @@ export interface VolumeRecovery {
   /** As people write it. */
   readonly name: string;
   readonly source: RecoverySource;
+  /** The secrets that go back to an earlier value with the data. Absent if there are none. */
+  readonly secrets?: readonly string[];
 }
 
 export interface Survivors {
@@ -39,6 +42,7 @@ export interface Survivors {
   readonly backups: readonly Pick<Backup, "id" | "at" | "set">[];
   /** As in the volume's catalog. */
   readonly restoredAt?: number | undefined;
+  readonly restorePlan?: RestorePlan | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
   readonly hasReadyPeers: boolean;
@@ -54,7 +58,9 @@ export const hasReadyPeerBesides = (node: string, workload: WorkloadShown | null
   workload?.spec.template.peers !== undefined && workload.instances.some((each) => each.ready && each.node !== node);
 
 export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRecovery {
-  return { volume: volume.id, name: volume.fullName ?? volume.id, source: chooseSource(volume, survivors) };
+  const source = chooseSource(volume, survivors);
+  const secrets = "at" in source ? listPlannedSecrets([survivors.restorePlan], source.at) : [];
+  return { volume: volume.id, name: volume.fullName ?? volume.id, source, ...(secrets.length > 0 && { secrets }) };
 }
 
 function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: Survivors): RecoverySource {
@@ -111,12 +117,13 @@ export function isUnplaceable({ unplaced, waiting }: Pick<JobShown, "unplaced" |
   return isUnplaced && followedMs > unplacedMs;
 }
 
-export function formatRecovery({ name, source }: VolumeRecovery, now: number): string {
+export function formatRecovery({ name, source, secrets = [] }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
   const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
   const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
-  const line = `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost`;
+  const earlier = secrets.map((path) => `; the secret ${path} goes back to its value of that time`).join("");
+  const line = `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost${earlier}`;
   if (source.kind !== "backup" || source.undoesRestore === undefined) return line;
   return `${line}. This undoes the restore that was made since: repeat that restore afterwards`;
 }

@@ -25,6 +25,7 @@ import { instanceOf } from "../../migration/vm/state.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
+import { rewindSecrets } from "../../workloads/secret/with-data.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
@@ -154,17 +155,20 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
 /** Records the directories that the node has set aside and, if it is the replica under promotion, whether it has unpacked its copy. */
 function recordHolderReport(
   world: World,
-  { id, row }: Volume,
+  volume: Volume,
   node: string,
   { leftovers, unpacked }: commands.HolderReport,
 ): readonly DomainEvent[] {
+  const { id, row } = volume;
   const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
   const changes = isSameJson(known.folders, leftovers)
     ? []
     : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
   if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return changes;
   if (unpacked !== true) return [...changes, events.VolumePromotionAbandoned.of(id, unpacked)];
-  return [...changes, events.VolumePromoted.of(id, volumeFailsOver(world, id) ? { isFailover: true } : {})];
+  const promoted = events.VolumePromoted.of(id, volumeFailsOver(world, id) ? { isFailover: true } : {});
+  const together = diskSetOf(world, volume).map((disk) => disk.id);
+  return [...changes, promoted, ...rewindSecrets(world, id, together, row.replica.copy?.asOf ?? Infinity)];
 }
 
 /**

@@ -5,7 +5,7 @@ import { decoded } from "../../kernel/declared-backup.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { Sealed, SecretRemoved, SecretSet } from "./events.ts";
-import { mayBeGenerated, listHoldingVolumes } from "./holders.ts";
+import { listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { type SecretRow, sealedAt } from "./state.ts";
 
@@ -20,7 +20,7 @@ export const secretBackup: BackupCodec<SecretRow> = {
   row: (wanted, observed) => ({ ...(wanted as typeof Desired.Type), ...(observed as Omit<SecretRow, "sealed">) }),
   // A restore leaves the data of volumes as it is. Whoever names the secret with `--only`, and no volume, wants the earlier value all the same.
   explainKept(world, id, isChosen) {
-    if (sealedAt(world, id) === undefined || !mayBeGenerated(world, id)) return null;
+    if (sealedAt(world, id) === undefined) return null;
     const volume = listHoldingVolumes(world, id).find((each) => isChosen(volumes.name, each));
     if (volume === undefined) return null;
     return `it belongs to the data in ${volume}; to restore it all the same: aether backup restore COMMIT --only secret/${id}`;

@@ -9,7 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { tenants } from "../tenant/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { isGenerated } from "./holders.ts";
+import { listHolders, listHoldingVolumes } from "./holders.ts";
 import { announce } from "./restart-on-change.ts";
 import { OfferSecret, ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import {
@@ -50,12 +50,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     if (locksTpm !== null) return locksTpm;
     const locksBackups = repositoryPasswordRefusal(world, id, null);
     if (locksBackups !== null) return locksBackups;
-    const users = usersOf(grants, world, id);
-    if (force || users.length === 0) return { events: [SecretRemoved.of(id, {})] };
-    const more = users.length > namedMax ? ` and ${users.length - namedMax} more` : "";
-    // A tenant is not told the users, because a workload without a tenant can name a tenant's secret too.
-    const by = tenantOf(context.actor) === undefined ? ` by ${users.slice(0, namedMax).join(", ")}${more}` : "";
-    return reject("conflict", `secret ${id} is in use${by}`, "with --force it is removed anyway, and their next start fails");
+    const needed = force ? null : needRefusal(grants, world, id, context);
+    return needed ?? { events: [SecretRemoved.of(id, {})] };
   }),
   ResealSecret.decidedBy((world, { id, sealed, earlier }) => {
     if (sealedAt(world, id) === undefined) return noSecret(id);
@@ -72,6 +68,29 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
   }),
 ];
 
+function needRefusal(grants: readonly SecretGrant[], world: World, id: string, { actor }: DecideContext): Rejection | null {
+  const users = usersOf(grants, world, id);
+  const holding = listHoldingVolumes(world, id);
+  // A tenant is told no names, because a workload without a tenant can name a tenant's secret too.
+  const isTenant = tenantOf(actor) !== undefined;
+  const ofData = `the data in ${isTenant ? "a volume" : formatSome(holding)} may need`;
+  if (users.length > 0)
+    return reject(
+      "conflict",
+      `secret ${id} is in use${isTenant ? "" : ` by ${formatSome(users)}`}${holding.length > 0 ? `, and ${ofData} it` : ""}`,
+      "with --force it is removed anyway, and their next start fails",
+    );
+  if (holding.length === 0) return null;
+  return reject(
+    "conflict",
+    `${ofData} the secret ${id}, whose value no command shows`,
+    "remove that data first, or add --force to remove the secret anyway",
+  );
+}
+
+const formatSome = (names: readonly string[]): string =>
+  names.slice(0, namedMax).join(", ") + (names.length > namedMax ? ` and ${names.length - namedMax} more` : "");
+
 export function decideSetSecret(world: World, id: string, sealed: Sealed): Decision {
   const tenant = owningTenant(id);
   const row = world.get(secrets, id)?.row;
@@ -83,7 +102,7 @@ export function decideSetSecret(world: World, id: string, sealed: Sealed): Decis
   const locksBackups = repositoryPasswordRefusal(world, id, sealed);
   if (locksBackups !== null) return locksBackups;
   const set = SecretSet.of(id, { sealed });
-  if (row?.sealed != null && supports(world, "secretsWithData") && isGenerated(world, id))
+  if (row?.sealed != null && supports(world, "secretsWithData") && listHolders(world, id).length > 0)
     return { events: [SecretValueKept.of(id, {}), set] };
   if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
   const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);

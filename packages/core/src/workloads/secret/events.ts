@@ -20,7 +20,7 @@ export const Sealed = Schema.Struct({ keyId: hex(16, 16), data: matching(/^[A-Za
 export type Sealed = typeof Sealed.Type;
 
 export const earlierValuesMax = 8;
-/** A value that a generated secret had between two times. */
+/** A value that a secret had between two times. */
 const EarlierValue = Schema.Struct({ sealed: Sealed, since: Timestamp, until: Timestamp });
 export type EarlierValue = typeof EarlierValue.Type;
 /** `earlier` replaces the row's earlier values. Feature level 8. */
@@ -58,6 +58,14 @@ export const SecretOffered = defineEvent({
 /** The value that the next event replaces stays in the row, because snapshots of volumes may hold it. */
 export const SecretValueKept = defineEvent({ type: "SecretValueKept", v: 1, level: levelFor("secretsWithData"), fields: {} });
 
+/** The `SecretSet` before it in this entry has brought the value that restored data has. */
+export const SecretCameWithData = defineEvent({
+  type: "SecretCameWithData",
+  v: 1,
+  level: levelFor("allSecretsWithData"),
+  fields: {},
+});
+
 export const secretEvents = [
   SecretSet,
   SecretResealed,
@@ -69,5 +77,6 @@ export const secretEvents = [
   SecretReverted,
   SecretOffered,
   SecretValueKept,
+  SecretCameWithData,
 ];
 export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

@@ -1,29 +1,98 @@
 /**
  * Decides which volumes hold a secret, as a database holds its first password (docs/internals/workloads/secrets.md#secrets-and-data).
  *
- * The *holders* of a secret are the workloads that name it and write to a volume, without the mere clients among them. If no such workload
- * names a generated secret, it may be a key to data that another service stores. Its holders are then all writers of its application.
+ * The *holders* of a secret are workloads that write to a volume. The first rule that fits chooses them:
+ *
+ * 1. What the cluster needs itself has none. An earlier value would lock it out of its backups or of a registry.
+ * 2. A database's first password is held by that database, whatever else names it.
+ * 3. A login at a database is held by the databases that its clients use. A database outside the cluster is none of these.
+ * 4. What another party has issued, such as a key to an API, has none. That party may have revoked the earlier value.
+ * 5. Any other secret is held by the writers that name it, without the mere clients among them.
+ * 6. If no writer names it, it may be a key to data that another service stores. All writers of its application hold it.
+ *
+ * Rules 3 and 4 pass over a generated secret, because no other party has issued that, and nobody knows its value.
  */
 import { services } from "../../delivery/application/state.ts";
 import type { World, Stored } from "../../kernel/world.ts";
+import { catalogs } from "../../storage/backup/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { volumesOfWorkload, applicationOfSpec, mountingWorkloads } from "../placement/volume-users.ts";
+import { volumesOfWorkload, applicationOfSpec, mountingWorkloads, workloadsOfVolume } from "../placement/volume-users.ts";
+import { storeFor } from "../secret-store/state.ts";
+import { repositorySecretsOf } from "../spec/backup.ts";
 import { listUsedServices } from "../spec/bindings.ts";
-import { inTenant, secretPathsOf } from "../spec/secrets.ts";
+import { defaultPolicyOf } from "../spec/default-backup.ts";
+import { secretPathsOf } from "../spec/secrets.ts";
 import { isReader, entryFor } from "../spec/storage.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { owningTenant } from "./names.ts";
+import { hasFirstPassword, isDatabaseLogin, isIssuedElsewhere, listPlaces, takesAsFirstPassword } from "./places.ts";
+import { sealedAt } from "./state.ts";
 
 type Workload = Stored<WorkloadRow>;
 
 export function listHolders(world: World, path: string): readonly Workload[] {
-  const naming = world
-    .by(workloads, "secret", path)
-    .filter((workload) => namesSecret(workload, path) && isWriter(world, workload));
-  if (naming.length > 0) return naming.filter((workload) => !naming.some((other) => isClientOf(workload, other)));
+  if (isUsedByCluster(world, path)) return [];
+  const naming = world.by(workloads, "secret", path).filter(({ row }) => listPlaces(row.spec, path).length > 0);
+  const writers = withoutClients(naming.filter((workload) => isWriter(world, workload)));
+  const databases = writers.filter(
+    (writer) => takesAsFirstPassword(writer.row.spec, path) && listUsedDatabases(world, writer).length === 0,
+  );
+  if (databases.length > 0) return databases;
+
+  const users = naming.filter(({ row }) => !isRemoved(row.wanted));
+  if (users.length > 0 && !isGenerated(world, path)) {
+    if (users.every(({ row }) => isDatabaseLogin(row.spec, path)))
+      return users.flatMap((user) => [...listUsedDatabases(world, user), ...writers.filter((writer) => uses(user, writer))]);
+    if (users.every(({ row }) => isIssuedElsewhere(row.spec, path))) return [];
+  }
+  if (writers.length > 0) return writers;
+  return listPartsOfOwner(world, path, users).filter((workload) => isWriter(world, workload));
+}
+
+/**
+ * The paths of the secrets that the volume holds, also of those that are missing. A backup has room for only so many, so those come first
+ * whose values the data needs for certain.
+ */
+export function listHeldSecrets(world: World, volume: string): readonly string[] {
+  const mounting = workloadsOfVolume(world, volume).flatMap((id) => world.get(workloads, id) ?? []);
+  const applications = new Set(mounting.flatMap(({ row }) => applicationOfSpec(world, row.spec) ?? []));
+  const parts = [...mounting, ...[...applications].flatMap((application) => listParts(world, application))];
+  const named = new Set(parts.flatMap(({ row: { spec } }) => secretPathsOf(spec.template, spec.tenant)));
+  const isOfCluster = (path: string): boolean => sealedAt(world, path) !== undefined || storeFor(world, path) === undefined;
+  const isHeld = (path: string): boolean =>
+    listHolders(world, path).some(({ id, row }) => entryFor(id, row.spec.template.volumes, volume) !== undefined);
+  const isCertain = (path: string): boolean =>
+    isGenerated(world, path) || mounting.some(({ row }) => takesAsFirstPassword(row.spec, path));
+  return [...named]
+    .filter((path) => isOfCluster(path) && isHeld(path))
+    .toSorted((a, b) => Number(isCertain(b)) - Number(isCertain(a)));
+}
+
+const isUsedByCluster = (world: World, path: string): boolean =>
+  /^(?:tenants\/[^/]+\/)?(?:entrances|registries)\//.test(path) ||
+  repositorySecretsOf(defaultPolicyOf(world), null).includes(path) ||
+  world.countBy(workloads, "backupSecret", path) > 0 ||
+  world.countBy(catalogs, "password", path) > 0;
+
+/** The releases and jobs of the application whose secret this is. A secret that several applications share is nobody's. */
+function listPartsOfOwner(world: World, path: string, users: readonly Workload[]): readonly Workload[] {
   const releases = world.by(services, "generates", path).flatMap(({ id }) => world.by(workloads, "service", id));
-  return (releases.length > 0 ? releases : listFormerWriters(world, path)).filter((workload) => isWriter(world, workload));
+  if (releases.length > 0) return releases;
+  const [application, ...others] = new Set(users.flatMap(({ row }) => applicationOfSpec(world, row.spec) ?? []));
+  if (application === undefined) return listFormerWriters(world, path);
+  return others.length > 0 ? [] : listParts(world, application).filter(({ row }) => row.spec.type !== "job");
+}
+
+const listParts = (world: World, application: string): readonly Workload[] => [
+  ...world.by(services, "application", application).flatMap(({ id }) => world.by(workloads, "service", id)),
+  ...world.by(workloads, "application", application),
+];
+
+function listUsedDatabases(world: World, client: Workload): readonly Workload[] {
+  const others = listUsedServices(client.row.spec.template).filter((id) => id !== serviceIdOf(client));
+  const used = others.flatMap((id) => world.by(workloads, "service", id));
+  return used.filter((server) => hasFirstPassword(server.row.spec) && isWriter(world, server) && !uses(server, client));
 }
 
 /** Only its volumes still have the name of a removed application. Its own secrets have that name as one part of their path. */
@@ -43,25 +112,14 @@ export function hasUnrelatedUser(world: World, path: string): boolean {
   const holders = listHolders(world, path);
   const users = world.by(workloads, "secret", path).filter((user) => !isRemoved(user.row.wanted) && namesSecret(user, path));
   const clients = users.filter((user) => holders.some((holder) => uses(user, holder)));
-  const applicationOf = ({ row }: Workload) => applicationOfSpec(world, row.spec) ?? [];
+  // Workloads without an application count as one application. A generated secret is its application's, whichever of them names it.
+  const ofNone = isGenerated(world, path) ? [] : [""];
+  const applicationOf = ({ row }: Workload) => applicationOfSpec(world, row.spec) ?? ofNone;
   const related = new Set([...holders, ...clients].flatMap(applicationOf));
   return users.flatMap(applicationOf).some((application) => !related.has(application));
 }
 
-export const isGenerated = (world: World, path: string): boolean => world.countBy(services, "generates", path) > 0;
-
-/** The list of generated secrets has gone with a removed application, so each secret of its volumes may be one that nobody knows. */
-export function mayBeGenerated(world: World, path: string): boolean {
-  return isGenerated(world, path) || listHolders(world, path).some((holder) => isOfRemovedService(world, holder));
-}
-
-/** The full paths. */
-export function listGeneratedSecrets(world: World, application: string): readonly string[] {
-  const rows = world.by(services, "application", application).map(({ row }) => row);
-  return [
-    ...new Set(rows.flatMap(({ generatedSecrets = [], tenant }) => generatedSecrets.map((path) => inTenant(path, tenant)))),
-  ];
-}
+const isGenerated = (world: World, path: string): boolean => world.countBy(services, "generates", path) > 0;
 
 const namesSecret = ({ row: { spec } }: Workload, path: string): boolean =>
   secretPathsOf(spec.template, spec.tenant).includes(path);
@@ -78,13 +136,20 @@ function isWriter(world: World, workload: Workload): boolean {
 }
 
 /** A web service names the database's password too, but its uploads do not hold that password. Neither do the dumps of a job. */
-function isClientOf(client: Workload, server: Workload): boolean {
-  if (server.row.spec.type === "job") return false;
-  return client.row.spec.type === "job" || (uses(client, server) && !uses(server, client));
+function withoutClients(writers: readonly Workload[]): readonly Workload[] {
+  const servers = writers.filter(({ row }) => row.spec.type !== "job");
+  if (servers.length === 0) return writers;
+  const byService = Map.groupBy(servers, serviceIdOf);
+  return servers.filter((writer) => {
+    const used = listUsedServices(writer.row.spec.template).flatMap((id) => byService.get(id) ?? []);
+    return used.every((server) => uses(server, writer));
+  });
 }
 
-const uses = (client: Workload, { id, row }: Workload): boolean =>
-  listUsedServices(client.row.spec.template).includes(row.spec.service ?? id);
+const serviceIdOf = ({ id, row }: Workload): string => row.spec.service ?? id;
+
+const uses = (client: Workload, server: Workload): boolean =>
+  listUsedServices(client.row.spec.template).includes(serviceIdOf(server));
 
 function listVolumesWithData(world: World, { id: name, row: { spec } }: Workload): readonly string[] {
   const all = [...volumesOfWorkload(world, name), ...world.by(volumes, "user", name)];

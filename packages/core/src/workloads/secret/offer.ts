@@ -1,6 +1,7 @@
 /**
  * A deployment offers a secret the value that its project's files have (docs/internals/workloads/secrets.md#offers). The secret follows those
- * files only while it has the value that they had last, so an offer never replaces what somebody has set by hand.
+ * files only while it has the value that they had last, so an offer never replaces what somebody has set by hand. A value that has
+ * come back with restored data stays until the files change, because they still have the password that the restore has taken back.
  */
 import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
@@ -32,18 +33,21 @@ export function decideOffer(
   const isBlind = purposeOf(id) !== undefined && isRestricted(world, actor.name);
   const fingerprint = fingerprintOf(sealed);
   const outcome = chooseOutcome(row, isBlind ? null : fingerprint);
+  const answer = { outcome, ...(outcome === "kept" && row?.cameWithData === true && { cameWithData: true }) };
   // The caller could compare the fingerprint in the log with that of the stored value.
-  if (isBlind && (dryRun || outcome === "kept")) return { events: [], answer: { outcome } };
+  if (isBlind && (dryRun || outcome === "kept")) return { events: [], answer };
   const set = outcome === "created" || outcome === "changed" ? decideSet(world, id, sealed) : { events: [] };
   if ("rejected" in set) return set;
   const recorded = row?.offered === fingerprint ? [] : [SecretOffered.of(id, { fingerprint })];
-  return { events: dryRun ? [] : [...set.events, ...recorded], answer: { outcome } };
+  return { events: dryRun ? [] : [...set.events, ...recorded], answer };
 }
 
 /** Without `offered`, the outcome is that of a new value. */
 function chooseOutcome(row: SecretRow | undefined, offered: string | null): OfferOutcome {
   if (row?.sealed == null) return "created";
   const present = fingerprintOf(row.sealed);
-  if (offered === present || offered === row.offered) return "unchanged";
-  return present === row.offered ? "changed" : "kept";
+  if (offered === present) return "unchanged";
+  if (present === row.offered) return "changed";
+  if (row.cameWithData === true) return row.offered === undefined || offered === row.offered ? "kept" : "changed";
+  return offered === row.offered ? "unchanged" : "kept";
 }

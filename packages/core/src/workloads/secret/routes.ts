@@ -31,7 +31,7 @@ const SecretShown = named(
     ...listed,
     /** What a change does to each running workload: restart, a signal, or none. */
     onChange: Schema.Record(Schema.String, Schema.String),
-    /** Of a generated secret: the volumes whose data may hold its value. Absent if there are none. From 0.8.0 on. */
+    /** The volumes whose data may hold its value. Absent if there are none. From 0.8.0 on. */
     heldBy: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Newest first. */
     history: Schema.Array(Change),
@@ -45,7 +45,7 @@ const Resealed = named(
 );
 export type Resealed = typeof Resealed.Type;
 
-/** `unchanged`: the secret has this value, or the last offer had. `kept`: it has a value that no offer gave it. */
+/** `unchanged`: the secret has this value, or the last offer had. `kept`: it has a value that no offer gave it, such as one that `cameWithData`. */
 const OfferOutcome = Schema.Literals(["created", "changed", "unchanged", "kept"]);
 export type OfferOutcome = typeof OfferOutcome.Type;
 
@@ -93,13 +93,13 @@ export const secretRoutes = routeGroup("secrets", "Encrypted values for workload
     headers: writeHeaders,
     payload: Schema.Struct({ base64, dryRun: Schema.optionalKey(Schema.Boolean) }),
     bodyBytesMax: 128 * 1024,
-    success: writtenWith({ outcome: OfferOutcome }),
+    success: writtenWith({ outcome: OfferOutcome, cameWithData: Schema.optionalKey(Schema.Literal(true)) }),
   }),
   remove: route({
     ...one,
     method: "DELETE",
     roles: ["operator"],
-    summary: "Remove a secret; with force, also one that is in use",
+    summary: "Remove a secret; with force, also one that is in use or that data may need",
     query: { force: Schema.optionalKey(TrueOrFalse) },
     success: Written,
     command: (_world, { caller, params, query }) =>

@@ -9,7 +9,7 @@ import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { mayBeGenerated, listHoldingVolumes } from "./holders.ts";
+import { listHoldingVolumes } from "./holders.ts";
 import { chooseReaction } from "./restart-on-change.ts";
 import { usersOf } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
@@ -36,8 +36,7 @@ export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretSho
     .by(workloads, "secret", secret.id)
     .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
   const onChange = Object.fromEntries(users.map((workload) => [workload.id, chooseReaction(world, workload, secret.id)]));
-  const holding = mayBeGenerated(world, secret.id) ? listHoldingVolumes(world, secret.id) : [];
-  const heldBy = holding.filter((id) => sees(caller, world.get(volumes, id)?.row.tenant));
+  const heldBy = listHoldingVolumes(world, secret.id).filter((id) => sees(caller, world.get(volumes, id)?.row.tenant));
   return { ...listed(reader, secret), onChange, ...(heldBy.length > 0 && { heldBy }), history: secret.row.changes };
 }
 

@@ -24,7 +24,9 @@ export interface SecretRow {
   readonly revertedWith?: readonly string[];
   /** The fingerprint of the value that a deployment has offered last, whether or not the secret took it. */
   readonly offered?: string;
-  /** Of a generated secret, newest first. Level 8. */
+  /** The present value has come back with restored data. Level 9. */
+  readonly cameWithData?: true;
+  /** Of a secret that data holds, newest first. Level 8. */
   readonly earlier?: readonly EarlierValue[];
 }
 
@@ -88,8 +90,13 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
       // Another key gives the same value another fingerprint.
       const followsOffers = row.sealed !== null && row.offered === fingerprintOf(row.sealed);
       const values = { sealed: event.sealed, ...(event.earlier && { earlier: event.earlier }) };
-      return { ...row, ...values, ...(followsOffers && { offered: fingerprintOf(event.sealed) }) };
+      if (followsOffers) return { ...row, ...values, offered: fingerprintOf(event.sealed) };
+      // The project's unchanged value would look like a new one, and replace the value of the restored data.
+      const { offered: _offered, ...withoutOffer } = row;
+      return { ...(row.cameWithData === true ? withoutOffer : row), ...values };
     }
+    case "SecretCameWithData":
+      return { ...row, cameWithData: true };
     case "SecretValueKept": {
       if (row.sealed === null) return row;
       const value = { sealed: row.sealed, since: row.changes[0].at, until: at };

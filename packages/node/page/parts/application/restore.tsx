@@ -68,7 +68,7 @@ async function readPlan({ name, backup, undo }: Props) {
     throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${hint}`);
   if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
   const restored = found.volumes.map(({ volume }) => volume);
-  const plan = formatSetRestorePlan(sets.volumes, restored);
+  const plan = formatSetRestorePlan(sets.volumes, restored, found.madeFor === undefined ? found.at : undefined);
   return { sets, plan, restored, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
 }
 

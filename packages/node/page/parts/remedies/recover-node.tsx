@@ -64,8 +64,7 @@ async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
       ? await call<WorkloadShown>(apiPaths.workloads.get(volume.workload)).catch(nullIfNotFound)
       : null;
     const hasReadyPeers = hasReadyPeerBesides(node, workload);
-    const { backups, restoredAt } = await readCatalog(id);
-    plan.push(planRecovery(volume, { backups, restoredAt, answeringNodes, hasReadyPeers }));
+    plan.push(planRecovery(volume, { ...(await readCatalog(id)), answeringNodes, hasReadyPeers }));
   }
   return plan;
 }

@@ -3,17 +3,26 @@ import type { RestorePlan } from "../shapes.ts";
 import type { SetsShown } from "./shapes.ts";
 
 /** Each line ends with a line feed. */
-export function formatRestorePlan(volumes: SetsShown["volumes"]): string {
+export function formatRestorePlan(volumes: SetsShown["volumes"], dataAt?: number): string {
   const lines = volumes.map(({ volume, restorePlan: plan }) => {
     if (plan === undefined) return "";
     return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
   });
-  return lines.join("") + formatPlannedSecrets(volumes.map(({ restorePlan }) => restorePlan));
+  return (
+    lines.join("") +
+    formatPlannedSecrets(
+      volumes.map(({ restorePlan }) => restorePlan),
+      dataAt,
+    )
+  );
 }
 
 /** The same for a backup or a snapshot that has the volumes `restored`. It may lack those of nodes that were away, or have joined since. */
-export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: readonly string[]): string {
-  const plan = formatRestorePlan(volumes.filter(({ volume }) => restored.includes(volume)));
+export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: readonly string[], dataAt?: number): string {
+  const plan = formatRestorePlan(
+    volumes.filter(({ volume }) => restored.includes(volume)),
+    dataAt,
+  );
   const unchanged = volumes.map(({ volume }) => volume).filter((volume) => !restored.includes(volume));
   if (unchanged.length === 0) return plan;
   return `${plan}warning: the restore has no data for ${unchanged.join(", ")}, and changes nothing there\n`;
@@ -55,10 +64,16 @@ export function fateText({ staysOn, whyNotKept }: RestorePlan): string {
   return whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
 }
 
-export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[]): string {
-  const paths = new Set(plans.flatMap((plan) => plan?.secrets ?? []));
-  return Array.from(
-    paths,
-    (path) => `the generated secret ${path} goes with the data; if its value changes, its users restart\n`,
-  ).join("");
+/** The secrets that may get another value. `dataAt`: the time of the restored data, if that is known and the data is the volumes' own. */
+export function listPlannedSecrets(plans: readonly (RestorePlan | undefined)[], dataAt = -Infinity): readonly string[] {
+  const paths = plans.flatMap((plan) => plan?.secrets?.filter((path) => (plan.secretsSetAt?.[path] ?? Infinity) >= dataAt) ?? []);
+  return [...new Set(paths)];
+}
+
+export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[], dataAt?: number): string {
+  const formatLine = (path: string): string =>
+    dataAt === undefined
+      ? `the secret ${path} goes with the data; if its value changes, its users restart\n`
+      : `the secret ${path} was set later, and goes back to its value of that time; its users restart\n`;
+  return listPlannedSecrets(plans, dataAt).map(formatLine).join("");
 }

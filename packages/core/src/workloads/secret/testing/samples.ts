@@ -1,5 +1,6 @@
 import {
   SecretAnnounced,
+  SecretCameWithData,
   SecretForgotten,
   SecretOffered,
   SecretReleased,
@@ -22,6 +23,7 @@ export const samples = [
   SecretReleased.of("db/password", {}),
   SecretOffered.of("db/password", { fingerprint: "A".repeat(16) }),
   SecretValueKept.of("db/password", {}),
+  SecretCameWithData.of("db/password", {}),
   SecretRemoved.of("db/password", {}),
   SecretForgotten.of("db/password", {}),
 ];

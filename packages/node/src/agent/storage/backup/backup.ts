@@ -11,7 +11,7 @@ import { FolderContent, isFolder } from "../drivers/folder-content.ts";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { exclusionWords, literalPattern } from "./exclusions.ts";
-import { packSecrets } from "./generated-secrets.ts";
+import { packSecrets } from "./data-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";

@@ -8,7 +8,7 @@ import type { Disk } from "../drivers/content.ts";
 import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { excludedIn } from "./exclusions.ts";
-import { unpackSecrets } from "./generated-secrets.ts";
+import { unpackSecrets } from "./data-secrets.ts";
 import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, type Job } from "./job.ts";

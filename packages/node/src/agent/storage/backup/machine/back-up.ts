@@ -8,7 +8,7 @@ import { listFolder } from "@aether/system/internal/durable-file";
 import { removeFolder } from "../../drivers/folder-content.ts";
 import { makeRepository, refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
-import { packSecrets } from "../generated-secrets.ts";
+import { packSecrets } from "../data-secrets.ts";
 import { hostOf, type Job } from "../job.ts";
 import { diskTag, machineOf } from "../machine-tags.ts";
 import type { Stored } from "../restic-output.ts";

@@ -4,7 +4,7 @@
  */
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { refuseForeignData } from "../../drivers/data-notes.ts";
-import { unpackSecrets } from "../generated-secrets.ts";
+import { unpackSecrets } from "../data-secrets.ts";
 import type { Job } from "../job.ts";
 import { keepReplacedData } from "../replaced-data.ts";
 import { findBackup } from "../restore.ts";

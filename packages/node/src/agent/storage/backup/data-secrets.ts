@@ -1,5 +1,5 @@
 /**
- * Puts a volume's generated secrets into its backup, and takes them out again (docs/internals/workloads/secrets.md#secrets-and-data).
+ * Puts a volume's secrets into its backup, and takes them out again (docs/internals/workloads/secrets.md#secrets-and-data).
  *
  * They are one tag, so they live exactly as long as the backup. restic encrypts tags, but every user of the node can read its arguments. So the
  * tag is encrypted too, under the repository's master key: a new cluster can read that key, and a new password does not change it.
@@ -30,7 +30,7 @@ export async function packSecrets(job: Job, restic: Restic): Promise<readonly st
     const answer = answers[index];
     // The data is worth a backup without the value too.
     if (answer === undefined || "fault" in answer) missing.push(secret.path);
-    // A longer value is one that a person has set, and so has elsewhere.
+    // A longer value is one that a person has set, and so has elsewhere. The secret's row keeps it too.
     else if (Buffer.byteLength(answer.value, "base64") <= carriedSecretBytesMax) stored.push({ ...secret, value: answer.value });
   }
   if (missing.length > 0) job.outcome.missingSecrets = missing;

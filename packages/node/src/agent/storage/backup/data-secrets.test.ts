@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
-import { packSecrets, unpackSecrets } from "./generated-secrets.ts";
+import { packSecrets, unpackSecrets } from "./data-secrets.ts";
 import type { Job } from "./job.ts";
 import type { Restic } from "./restic.ts";
 

@@ -1,10 +1,10 @@
-/** Generated secrets stay with their data. The controllers are real, and the nodes report what the test says. */
+/** Secrets stay with their data. The controllers are real, and the nodes report what the test says. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { findOutage, needsVolume } from "@aether/core/internal/delivery/application/outage";
 import { registry } from "@aether/core/internal/registry";
-import { secretTerms } from "@aether/core/internal/storage/backup/generated-secrets";
+import { secretTerms } from "@aether/core/internal/storage/backup/data-secrets";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -249,7 +249,7 @@ it("the backup of a whole machine has the secrets of its disks", async () => {
 });
 
 describe("the restore of the cluster", () => {
-  it("keeps a generated secret unless it is named", async () => {
+  it("keeps a secret unless it is named", async () => {
     const shop = await deployed();
     expect(shop.planWithoutSecrets().why).toContain("it belongs to the data in db.0.data");
     expect(shop.planWithoutSecrets("secret/shop/db").removed).toEqual([path]);

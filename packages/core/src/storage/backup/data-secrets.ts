@@ -1,8 +1,8 @@
 /**
- * Generated secrets go with the data of the volumes that hold them (docs/internals/workloads/secrets.md#secrets-and-data).
+ * Secrets go with the data of the volumes that hold them (docs/internals/workloads/secrets.md#secrets-and-data).
  *
- * A backup has the values of its time. For a snapshot, and so for an undo, the secret's own row has them. The entry that ends a restore sets
- * the secret, so no instance starts on the restored data with another value.
+ * A backup has the values of its time. For a snapshot, an undo, and a value that the backup lacks, the secret's own row has them. The entry
+ * that ends a restore sets the secret, so no instance starts on the restored data with another value.
  *
  * Invariant: a secret changes only when all volumes that hold it have come back with the same value. So the restore of one replica, or of a
  * copy that shares the secret, locks nobody out of the other volumes.
@@ -12,12 +12,10 @@ import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
-import { decideSetSecret } from "../../workloads/secret/decide.ts";
-import type { Sealed } from "../../workloads/secret/events.ts";
-import { hasUnrelatedUser, listGeneratedSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
-import { sealedAt, secrets, type SecretRow, findValueBefore, fingerprintOf } from "../../workloads/secret/state.ts";
-import { referencesIn } from "../../workloads/spec/secrets.ts";
-import { entryFor } from "../../workloads/spec/storage.ts";
+import { hasUnrelatedUser, listHeldSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
+import { sealedAt, secrets, findValueBefore, fingerprintOf } from "../../workloads/secret/state.ts";
+import { listPlaces } from "../../workloads/secret/places.ts";
+import { setToValueOfData } from "../../workloads/secret/with-data.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { Terms } from "../job/events.ts";
@@ -25,6 +23,7 @@ import { carriedSecretsMax } from "../job/limits.ts";
 import type { Outcome, SecretOutcome } from "../job/shapes.ts";
 import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } from "../job/state.ts";
 import { scopeOfVolume, isCovered, listMembers } from "./sets/scope.ts";
+import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
 import { findEndOfService } from "./set-aside.ts";
 import { lastRotation, runningRotation } from "../../identity/rotation/state.ts";
@@ -35,21 +34,14 @@ interface RestoredSecret {
   readonly events: readonly DomainEvent[];
 }
 
-/** The paths of the generated secrets that the volume holds. */
-export function listHeldSecrets(world: World, volume: string): readonly string[] {
-  const application = scopeOfVolume(world, volume)?.application;
-  if (application === undefined || !supports(world, "secretsWithData")) return [];
-  const isHeld = (path: string): boolean =>
-    listHolders(world, path).some(({ id, row }) => entryFor(id, row.spec.template.volumes, volume) !== undefined);
-  return listGeneratedSecrets(world, application)
-    .filter((path) => sealedAt(world, path) !== undefined && isHeld(path))
-    .slice(0, carriedSecretsMax);
-}
-
 export function secretTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "secrets"> {
   const carriesSecrets = ["backup", "restore"].includes(task.kind) && !isPartial(task);
-  const paths = carriesSecrets && agentSupports(world, node, "secretsWithData") ? listHeldSecrets(world, volume) : [];
-  return paths.length === 0 ? {} : { secrets: paths.map((path) => ({ path, use: describeUse(world, path) })) };
+  if (!carriesSecrets || !supports(world, "secretsWithData") || !agentSupports(world, node, "secretsWithData")) return {};
+  // A restore also brings back a secret that was removed, or that a new cluster never had.
+  const paths = listHeldSecrets(world, volume).filter((path) => task.kind === "restore" || sealedAt(world, path) !== undefined);
+  return paths.length === 0
+    ? {}
+    : { secrets: paths.slice(0, carriedSecretsMax).map((path) => ({ path, use: describeUse(world, path) })) };
 }
 
 /** The first place that names the secret: a service, its variable or file, and the position among the secrets there. */
@@ -57,12 +49,9 @@ function describeUse(world: World, path: string): string {
   const users = world.by(workloads, "secret", path).filter(({ row }) => !isRemoved(row.wanted));
   // The holders come first, because a copy of the application may have other clients.
   for (const { id, row } of [...listHolders(world, path), ...users]) {
-    const { template, tenant, service = id } = row.spec;
-    const files = template.files.map((file) => [file.path, file.content] as const);
-    for (const [place, text] of [...Object.entries(template.environment), ...files]) {
-      const position = referencesIn([text], tenant).findIndex((reference) => reference.path === path);
-      if (position !== -1) return `${shortNameOf(world, service)} ${place.slice(-128).toWellFormed()} ${position}`;
-    }
+    const [place] = listPlaces(row.spec, path);
+    if (place !== undefined)
+      return `${shortNameOf(world, row.spec.service ?? id)} ${place.name.slice(-128).toWellFormed()} ${place.position}`;
   }
   return path;
 }
@@ -71,7 +60,8 @@ function describeUse(world: World, path: string): string {
 export function restoreSecrets(world: World, job: VolumeJobRow, reported: Outcome) {
   const { sealedSecrets: _sealedSecrets, secrets: _secrets, ...outcome } = reported;
   const isRestored = job.state === "swapping" && outcome.fault === undefined && bringsEarlierData(job);
-  const paths = isRestored ? listHeldSecrets(world, job.volume) : [];
+  const paths =
+    isRestored && supports(world, "secretsWithData") ? listHeldSecrets(world, job.volume).slice(0, carriedSecretsMax) : [];
   const restored = paths.flatMap((path) => restoreSecret(world, job, path, reported) ?? []);
   return {
     outcome: { ...outcome, ...(restored.length > 0 && { secrets: restored.map((each) => each.outcome) }) },
@@ -85,22 +75,24 @@ const bringsEarlierData = ({ task }: VolumeJobRow): boolean =>
 /** Undefined if the secret has the data's value already. */
 function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: Outcome): RestoredSecret | undefined {
   const secret = world.get(secrets, path)?.row;
-  if (secret?.sealed == null) return undefined;
-  const unknown: RestoredSecret = { outcome: { path, state: "unknown" }, events: [] };
+  // A secret that the cluster never had may be a file on the nodes.
+  const unknown: RestoredSecret | undefined = secret && { outcome: { path, state: "unknown" }, events: [] };
   const ofBackup = reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
-  const value = findValueOfSnapshot(world, job, secret) ?? ofBackup;
+  const time = findTimeOfData(world, job);
+  const value = ofBackup ?? (secret === undefined || time === undefined ? undefined : findValueBefore(secret, time));
   if (value === undefined) return unknown;
   // The members must be able to open the value. In a cluster that was made from a backup, the row may still have the former cluster's key.
   const hasPresentKey = value === ofBackup && !overlapsRotation(world, job);
-  if (!hasPresentKey && value.keyId !== secret.sealed.keyId) return unknown;
+  if (!hasPresentKey && value.keyId !== secret?.sealed?.keyId) return unknown;
   const fingerprint = fingerprintOf(value);
-  if (fingerprint === fingerprintOf(secret.sealed)) return undefined;
+  if (secret?.sealed != null && fingerprint === fingerprintOf(secret.sealed)) return undefined;
 
   if (hasUnrelatedUser(world, path)) return { outcome: { path, state: "shared" }, events: [] };
-  const volume = listAwaitedVolumes(world, job, path).find((id) => !awaitsValue(world, id, secret, fingerprint));
+  const changedAt = secret?.changes[0].at ?? 0;
+  const volume = listAwaitedVolumes(world, job, path).find((id) => !awaitsValue(world, id, changedAt, fingerprint));
   if (volume !== undefined) return { outcome: { path, state: "waiting", volume, fingerprint }, events: [] };
-  const decision = decideSetSecret(world, path, value);
-  return "rejected" in decision ? unknown : { outcome: { path, state: "restored" }, events: decision.events };
+  const events = setToValueOfData(world, path, value);
+  return events === undefined ? unknown : { outcome: { path, state: "restored" }, events };
 }
 
 function overlapsRotation(world: World, { requested }: VolumeJobRow): boolean {
@@ -123,18 +115,19 @@ function listAwaitedVolumes(world: World, job: VolumeJobRow, path: string): read
   return others.filter((id) => awaited.has(id) || applicationOf(id) !== application);
 }
 
-function findValueOfSnapshot(world: World, { volume, task }: VolumeJobRow, secret: SecretRow): Sealed | undefined {
-  if (task.kind === "reclaim") return findValueBefore(secret, findEndOfService(world, volume, task));
-  if (task.kind !== "rollback") return undefined;
-  const snapshot = listSnapshots(world, volume).find(({ name }) => name === task.name);
-  return snapshot && findValueBefore(secret, snapshot.at);
+/** When the restored data was the volume's. Undefined for the data of another volume or application, which had other secrets. */
+function findTimeOfData(world: World, { volume, task }: VolumeJobRow): number | undefined {
+  if (task.kind === "reclaim") return findEndOfService(world, volume, task);
+  if (task.kind === "rollback") return listSnapshots(world, volume).find(({ name }) => name === task.name)?.at;
+  if (task.kind !== "restore" || task.from !== volume) return undefined;
+  return catalogOf(world, volume).backups.find(({ id, madeFor }) => task.backup.startsWith(id) && madeFor === undefined)?.at;
 }
 
 /** Whether the volume's last restore has brought this value, and the secret has not changed since. */
-function awaitsValue(world: World, volume: string, { changes }: SecretRow, fingerprint: string): boolean {
+function awaitsValue(world: World, volume: string, changedAt: number, fingerprint: string): boolean {
   const [last] = world
     .by(volumeJobs, "volume", volume)
-    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded" && (row.endedAt ?? 0) >= changes[0].at)
+    .filter(({ row }) => replacesData(row.task) && row.state === "succeeded" && (row.endedAt ?? 0) >= changedAt)
     .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
   return last?.row.outcome.secrets?.some((each) => each.state === "waiting" && each.fingerprint === fingerprint) === true;
 }

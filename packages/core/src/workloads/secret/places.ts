@@ -1,0 +1,54 @@
+/**
+ * Tells what a secret is for, from the variables and files through which a workload gets it. No file says so, and programs agree well on
+ * these names. A name that says nothing counts as one that data may need.
+ */
+import { referencesIn } from "../spec/secrets.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+
+/** A variable or a file. `position` counts the secrets in its text. */
+export interface Place {
+  readonly name: string;
+  readonly position: number;
+}
+
+/** The official images of databases read these only when they find no data. */
+const firstPassword =
+  /^(?:POSTGRES_PASSWORD|(?:MYSQL|MARIADB)(?:_ROOT)?_PASSWORD|MONGO_INITDB_ROOT_PASSWORD|RABBITMQ_DEFAULT_PASS)(?:_FILE)?$/;
+const ofDatabase = /(?<![a-z])(?:DB|PG)|DATABASE|SQL|POSTGRES|MARIADB|MONGO/i;
+const address = /(?:HOST|HOSTNAME|SERVER|ADDR|URL|URI|DSN)$/i;
+const ofOtherParty =
+  /SMTP|MAIL|WEBHOOK|STRIPE|LICEN[CS]E|API[_.-]?(?:KEY|TOKEN|SECRET)|(?:ACCESS|AUTH|BOT)[_.-]?(?:KEY|TOKEN)|CLIENT[_.-]?SECRET|(?<![a-z])(?:TLS|SSL|CERT|CRT)/i;
+const ofStoredData = /CRYPT|SALT|INIT/i;
+
+export function listPlaces({ template, tenant }: WorkloadSpec, path: string): readonly Place[] {
+  const files = template.files.map((file) => [file.path, file.content] as const);
+  return [...Object.entries(template.environment), ...files].flatMap(([name, text]) => {
+    const position = referencesIn([text], tenant).findIndex((reference) => reference.path === path);
+    return position === -1 ? [] : { name, position };
+  });
+}
+
+export const isFirstPasswordVariable = (name: string): boolean => firstPassword.test(name);
+
+export const hasFirstPassword = ({ template }: WorkloadSpec): boolean =>
+  Object.keys(template.environment).some(isFirstPasswordVariable);
+
+export function takesAsFirstPassword(spec: WorkloadSpec, path: string): boolean {
+  const names = listPlaces(spec, path).map(({ name }) => name);
+  return Object.entries(spec.template.environment).some(
+    ([name, text]) => isFirstPasswordVariable(name) && (names.includes(name) || names.includes(text)),
+  );
+}
+
+/** Whether the workload has the address of a database, and logs in there with the secret. */
+export function isDatabaseLogin(spec: WorkloadSpec, path: string): boolean {
+  const hasAddress = Object.keys(spec.template.environment).some((name) => ofDatabase.test(name) && address.test(name));
+  return hasAddress && listPlaces(spec, path).every(({ name }) => ofDatabase.test(name) && !ofStoredData.test(name));
+}
+
+/** Whether somebody else has issued the value, as a mail provider does. That party does not go back in time with a restore. */
+export function isIssuedElsewhere(spec: WorkloadSpec, path: string): boolean {
+  // A file's folders, such as /etc/mail, say little about the file.
+  const names = listPlaces(spec, path).map(({ name }) => name.slice(name.lastIndexOf("/") + 1));
+  return names.every((name) => ofOtherParty.test(name) && !ofDatabase.test(name) && !ofStoredData.test(name));
+}
