@@ -17,7 +17,7 @@ const domains = [
 ];
 
 export const domainOrder = {
-  core: ["kernel", "config", "cluster", ...domains, "api"],
+  core: ["kernel", "config", "old-data", "cluster", ...domains, "api"],
   node: ["host", "base", "agent", "cluster", "installer", ...domains, "daemon"],
   // `cluster` is on top here, because its status, drain and destroy read all the others.
   cli: ["base", ...domains, "cluster"],

@@ -268,7 +268,10 @@ export const ClusterFile = Schema.Struct({
   volumes: section(orDefault(volumes, {}), "What volumes may take of a node's disk."),
   logs: section(orDefault(logs, {}), "How much of the output of workloads is kept."),
   backup: section(orDefault(backup, {}), "Backups of the desired state, as commits of a git repository that every member has."),
-  volume_backup: section(orDefault(volumeBackup, {}), "The backup policy of every volume whose workload names no repository."),
+  volume_backup: section(
+    orDefault(volumeBackup, {}),
+    "The backup policy of every volume. A workload's `[backup]` replaces single keys of it.",
+  ),
 });
 export type ClusterFile = typeof ClusterFile.Type;
 

@@ -2,16 +2,22 @@
 import * as is from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 
-export const volumeBackupDefaults = { schedule: "30 2 * * *", method: "snapshot", max_pause: "30s", verify_percent: 2 } as const;
-export const defaultRetention = { keep_daily: 7, keep_weekly: 4, keep_monthly: 6 } as const;
+/** The defaults of both sections. */
+export const volumeBackupDefaults = {
+  schedule: "30 2 * * *",
+  method: "snapshot",
+  max_pause: "30s",
+  keep_daily: 7,
+  keep_weekly: 4,
+  keep_monthly: 6,
+  verify_percent: 2,
+} as const;
 
 const line = is.optionalText(/^\P{Cc}{1,2300}$/u, "one line, as in a workload's [backup]");
 const reference = is.optionalText(/^\$\{secrets:[^{}]{1,512}\}$/, "one reference to a secret of the cluster");
 const secret = (name: string, doc: string) =>
   key({ ...reference, secret: true as const, staysReference: true as const }, `"\${secrets:backup/${name}}"`, "none", doc);
-const count = is.optional(is.whole([1, 10_000]));
-const keep = (name: keyof typeof defaultRetention, doc: string) =>
-  key(count, String(defaultRetention[name]), `${defaultRetention[name]}, if no keep_ key is set`, doc);
+const count = is.optional(is.whole([0, 10_000]));
 
 export const volumeBackup = is.struct({
   repository: key(
@@ -35,10 +41,11 @@ export const volumeBackup = is.struct({
     "Whether a backup reads a copy made while the instance is frozen, or the live files.",
   ),
   max_pause: key(line, '"1m"', volumeBackupDefaults.max_pause, "How long an instance may be frozen. Then the backup fails."),
-  keep_hourly: key(count, "24", "none", "Keeps the last backup of so many hours that have one."),
-  keep_daily: keep("keep_daily", "The same for days."),
-  keep_weekly: keep("keep_weekly", "The same for weeks."),
-  keep_monthly: keep("keep_monthly", "The same for months."),
+  keep_hourly: key(count, "24", "0", "Keeps the last backup of so many hours that have one. 0 turns this rule off."),
+  keep_daily: key(count, "30", String(volumeBackupDefaults.keep_daily), "The same for days."),
+  keep_weekly: key(count, "8", String(volumeBackupDefaults.keep_weekly), "The same for weeks."),
+  keep_monthly: key(count, "12", String(volumeBackupDefaults.keep_monthly), "The same for months."),
+  keep_all: key(is.optional(is.truth), "true", "false", "Keeps every backup, whatever the other rules say."),
   verify_percent: key(
     is.optional(is.whole([0, 100])),
     "10",
@@ -50,3 +57,7 @@ export type VolumeBackupSection = typeof volumeBackup.Type;
 
 export const volumeBackupIn = (configuration: unknown): VolumeBackupSection | undefined =>
   (configuration as { readonly volume_backup?: VolumeBackupSection } | null | undefined)?.volume_backup;
+
+/** Whether the section has what a member below feature level 9 would take for a fault, and so make no backups. */
+export const usesMergedRetention = (section: VolumeBackupSection = {}): boolean =>
+  Object.entries(section).some(([name, value]) => name === "keep_all" || (name.startsWith("keep_") && value === 0));

@@ -268,7 +268,7 @@ export const featureTable = {
   lockReleases: { level: 8, agents: true, title: "releases of a fenced node's locks in a repository" },
 
   // Release 0.9.0
-  oneBackupPolicy: { level: 9, agents: true, title: "backup policies that are merged key by key" },
+  oneBackupPolicy: { level: 9, title: "backup policies that are merged key by key" },
 
   volumeTimelines: { level: 9, agents: true, title: "restores as steps of a volume's timeline" },
 

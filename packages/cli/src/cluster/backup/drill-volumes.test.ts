@@ -16,7 +16,7 @@ it("the cluster of a drill gets no schedule, no shared storage and nothing else 
     { noun: "git-source", id: "main", wanted: {} },
   ]);
   expect(workload?.wanted).toMatchObject({ state: "stopped" });
-  expect(workload?.wanted).toHaveProperty("spec.backup", defaultBackupPolicy);
+  expect(workload?.wanted).toHaveProperty("spec.backup", { ...defaultBackupPolicy, isUnscheduled: true });
   expect(volume?.wanted).toEqual({ node: "n1", driver: "folder", formerly: [{ driver: "nfs", location: "filer:/data" }] });
   expect(others).toEqual([]);
 });

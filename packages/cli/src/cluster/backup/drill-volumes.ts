@@ -117,7 +117,8 @@ function disarm(spec: WorkloadSpec): WorkloadSpec {
   };
   if (spec.backup === undefined) return unplaceable;
   const { schedule: _schedule, snapshotSchedule: _snapshotSchedule, drillSchedule: _drillSchedule, ...backup } = spec.backup;
-  return { ...unplaceable, backup };
+  // Without a schedule of its own it would get the nightly one, and write into the real repository.
+  return { ...unplaceable, backup: { ...backup, isUnscheduled: true } };
 }
 
 /** As after a migration. A volume on shared storage would otherwise be restored over the real data. */

@@ -13,9 +13,7 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     path: ["app", "backup", "create"],
     summary: "Back up all volumes of an application or a service together",
-    about:
-      '[backup] in the blueprint names the repository. With method = "snapshot", all\n' +
-      "volumes hold the same moment. If one volume fails, the backup fails.",
+    about: 'All volumes hold the same moment, unless [backup] says method = "live".\nIf one volume fails, the backup fails.',
     examples: [
       { line: "aether app backup create shop", about: "the whole application" },
       { line: "aether app backup create shop/db", about: "all instances of one service" },

@@ -20,6 +20,4 @@ export const run = withTarget(async (target) => {
   const words = `backup ${answer.id} of ${name}: ${countText(answer.jobs)}, ${bytesText(made?.bytes ?? 0)} (${holds})`;
   printResult(call, shell, { ...answer, ...made }, words);
   shell.err(leftOutText(sets, "the backup lacks"));
-  if (made?.oneMoment !== true)
-    shell.err('warning: the instances could write meanwhile; for one moment, write method = "snapshot" in [backup]\n');
 });

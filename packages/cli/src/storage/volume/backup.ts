@@ -6,12 +6,8 @@ import { consistencyText } from "./backup-text.ts";
 export const run = withBackups(async (session) => {
   const id = checkedVolume(session.call.arg("volume"));
   await refuseVerbAsVolume(session, id);
-  const { outcome } = await runJob(session, id, { kind: "backup" }, ({ outcome: { backup } }) => {
+  await runJob(session, id, { kind: "backup" }, ({ outcome: { backup } }) => {
     const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
     return `backup ${backup?.id} of ${id}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
   });
-  if (outcome.backup?.consistency === "none" && outcome.hookWarning === undefined)
-    session.shell.err(
-      'warning: the instance could write meanwhile; a database needs `before` or method = "snapshot" in [backup]\n',
-    );
 });

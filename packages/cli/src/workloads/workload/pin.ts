@@ -7,6 +7,7 @@ import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { listCheckedUses } from "@aether/core/internal/workloads/spec/feature-level";
+import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
 import { fitTagToLevel } from "@aether/core/internal/workloads/spec/image-tag";
 import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -133,7 +134,8 @@ const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: stri
 /** Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
 async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, readLevel: () => Promise<number>): Promise<WorkloadSpec> {
   const spec = limitsRollouts === true && levelSupports(await readLevel(), "rollouts") ? { ...plain, limitsRollouts } : plain;
-  return fitSignalToLevel(await fitTagToLevel(spec, readLevel), readLevel);
+  const withBackup = spec.backup === undefined ? spec : fitBackupToLevel(spec, await readLevel());
+  return fitSignalToLevel(await fitTagToLevel(withBackup, readLevel), readLevel);
 }
 
 /** `known` stands in for a machine's image that the cluster has released. */

@@ -16,6 +16,7 @@ import { networkRefusal } from "./port-policy.ts";
 import { clusters, type ClusterRow } from "./state.ts";
 import { keepCreatedResources } from "../../config/created-resources.ts";
 import { poolsRefusal } from "./pool-changes.ts";
+import { usesMergedRetention, volumeBackupIn } from "../../config/volume-backup-section.ts";
 import { retentionKeyNames } from "../../config/disk-settings.ts";
 
 export function decideConfigure(world: World, command: typeof ConfigureCluster.Type): Decision {
@@ -58,6 +59,8 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     return refuseFeature("logSearch", "[logs]");
   if (!levelSupports(row.featureLevel, "defaultBackups") && changes.some(({ key }) => key.startsWith("volume_backup.")))
     return refuseFeature("defaultBackups", "[volume_backup]");
+  if (!levelSupports(row.featureLevel, "oneBackupPolicy") && usesMergedRetention(volumeBackupIn(configuration)))
+    return refuseFeature("oneBackupPolicy", "keep_all, or a keep_ rule of 0,");
   return (
     poolsRefusal(world, changes) ?? networkRefusal(world, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] }
   );

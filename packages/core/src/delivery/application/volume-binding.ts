@@ -17,7 +17,8 @@ import { VolumeNamed } from "../../storage/volume/events.ts";
 import { asMigrated, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { membersOf, ownVolumesOf, whyNotOnOneNode, type Member } from "../../storage/claim/volume-group.ts";
-import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
+import { chooseLead, mountingWorkloads } from "../../workloads/placement/volume-users.ts";
+import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { applicationSlot, applicationVolumeIds, entryFor, isShared, slotOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -172,7 +173,7 @@ function usersRefusal(world: World, { name, entry, users }: Declaration, id: str
   const row = world.get(volumes, id)?.row;
   if (row?.driver === "drbd")
     return reject("conflict", `${id} is on DRBD, which serves one instance`, `first: aether volume migrate ${id} --driver lvm`);
-  if (isShared(asMigrated(entry, row).driver)) return snapshotRefusal(name, users);
+  if (isShared(asMigrated(entry, row).driver)) return snapshotRefusal(world, name, users);
   const why = whyNotOnOneNode(users);
   if (why === null) return null;
   return reject(
@@ -201,15 +202,16 @@ function scatteredDataRefusal(world: World, { name, entry, users }: Declaration,
 }
 
 /** For a volume on shared storage. Nobody watches a scheduled job, so one that would fail whenever the writers are apart is refused. */
-function snapshotRefusal(name: string, users: readonly Member[]): Rejection | null {
+function snapshotRefusal(world: World, name: string, users: readonly Member[]): Rejection | null {
   const writers = users.filter((user) => mountOf(user, name)?.readOnly !== true);
-  const schedulesSnapshots = users.some(({ spec: { backup } }) => {
-    if (backup === undefined || backup.volumes?.includes(name) === false) return false;
-    return backup.snapshotSchedule !== undefined || (backup.schedule !== undefined && backup.method === "snapshot");
-  });
+  const lead = chooseLead(users.map((user) => ({ ...user, entry: mountOf(user, name) })));
+  const backup = backupPolicyOf(world, lead?.spec);
+  if (backup === undefined || backup.volumes?.includes(name) === false) return null;
+  const schedulesSnapshots =
+    backup.snapshotSchedule !== undefined || (backup.schedule !== undefined && backup.method === "snapshot");
   if (!schedulesSnapshots || writers.reduce((sum, { instances }) => sum + instances, 0) <= 1) return null;
   const message = `the writers of ${name} may run on several nodes, and no node could pause them all for a snapshot`;
-  return reject("invalid", message, 'schedule backups with method = "live", and take snapshots on the file server');
+  return reject("invalid", message, 'write method = "live" in [backup], and take snapshots on the file server');
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Files as texts, read as the command reads them, for the tests of plans and exports. */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { Choices } from "../../delivery/blueprint/parse.ts";
 import { parseDocument } from "../../metal/fleet-file/read.ts";
 import { reject } from "../../kernel/command.ts";
@@ -7,6 +8,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { findArtifacts } from "../../workloads/artifact/find.ts";
 import { toSpec, type Pinned } from "../../workloads/file/to-spec.ts";
+import { fitBackupToLevel } from "../../workloads/spec/backup-keys.ts";
 import { readFiles, type Pins, type ReadFiles } from "../file/read.ts";
 import { exportObjects } from "../file/write.ts";
 import type { DeclaredObject } from "../object/object.ts";
@@ -41,7 +43,8 @@ export function objectsIn(texts: Texts, world: World, caller: Identity, choices:
   const pins: Pins = {
     spec: ({ file, sources }) => {
       const pinned = sources.map(({ key, from, text }) => [key, from === "registry" ? { reference: text } : artifactOf(text)]);
-      return { ...(tenant !== undefined && { tenant }), ...toSpec(file, Object.fromEntries(pinned) as Pinned) };
+      const spec = fitBackupToLevel(toSpec(file, Object.fromEntries(pinned) as Pinned), featureLevelOf(world));
+      return { ...(tenant !== undefined && { tenant }), ...spec };
     },
     policy: ({ policy, model }) => ({ ...policy, model: model === undefined ? null : artifactOf(model.text) }),
   };

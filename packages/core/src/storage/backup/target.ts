@@ -5,14 +5,14 @@ import type { World } from "../../kernel/world.ts";
 import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import type { JobTask, Snapshot } from "../job/shapes.ts";
 import { asMigrated, volumes } from "../volume/state.ts";
-import { defaultBackupPolicy, type BackupPolicy } from "../../workloads/spec/backup.ts";
+import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { isShared, isStandalone, storageOf } from "../../workloads/spec/storage.ts";
 import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
-import { isApplicationVolume, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { findDistantWriter, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
 import { isPartial, usesRepository } from "../job/state.ts";
-import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
+import { backupPolicyOf, policyOfDefaults } from "../../workloads/spec/default-backup.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 
 /** With the storage that migrations have given it. A standalone volume that no file names has only its row. */
@@ -44,12 +44,12 @@ export function excludedFoldersOf(world: World, volume: string): readonly string
 
 export function resolveBackupPolicy(world: World, volume: string, task?: JobTask): BackupPolicy {
   const spec = findPolicySpec(world, volume, task);
-  const policy = backupPolicyOf(world, spec) ?? defaultBackupPolicy;
+  const policy = backupPolicyOf(world, spec) ?? policyOfDefaults;
   const isDefaultMethod = policy.method !== spec?.backup?.method;
   return {
     ...policy,
     ...(policy.snapshotSchedule === undefined && snapshotPolicyOf(world)),
-    ...(isDefaultMethod && mayHaveDistantWriters(world, volume) && { method: "live" }),
+    ...(isDefaultMethod && hasDistantWriter(world, volume) && { method: "live" }),
   };
 }
 
@@ -67,9 +67,11 @@ function findPolicySpec(world: World, volume: string, task: JobTask | undefined)
   return isUsable ? source : own;
 }
 
-/** No node can pause writers on other nodes, so a backup by snapshot would always fail. */
-const mayHaveDistantWriters = (world: World, volume: string): boolean =>
-  isShared(world.get(volumes, volume)?.row.driver ?? "folder") && isApplicationVolume(world, volume);
+/** No node can pause a writer on another node. A deployment with several writers must write `method`, but scaling can add one later. */
+function hasDistantWriter(world: World, volume: string): boolean {
+  const row = world.get(volumes, volume)?.row;
+  return row !== undefined && isShared(row.driver) && findDistantWriter(world, volume, row.node) !== undefined;
+}
 
 /** The snapshots that the volume can use. Snapshots stay on their node when the volume moves to another. */
 export function listSnapshots(world: World, volume: string): readonly Snapshot[] {

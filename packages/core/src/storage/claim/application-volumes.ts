@@ -22,7 +22,7 @@ import { findGroup, networkTiesOf, volumesOfGroup, type Group } from "./volume-g
 import {
   applicationOfSpec,
   entryOfUser,
-  isApplicationVolume,
+  findDistantWriter,
   leadOf,
   liveUsersOf,
   volumeFullName,
@@ -133,8 +133,7 @@ const isTakingSnapshot = ({ order, task }: VolumeJobRow): boolean => order !== n
 
 /** Why no snapshot of the volume can be taken on this node, or null. */
 export function whyNoSnapshot(world: World, id: string, node: string): string | null {
-  if (!isApplicationVolume(world, id)) return null;
-  const writer = liveUsersOf(world, id).find((user) => user.row.node !== node && entryOfUser(world, user, id)?.readOnly !== true);
+  const writer = findDistantWriter(world, id, node);
   if (writer === undefined) return null;
   const remedy = 'stop its writers first, or back it up with method = "live"';
   return `${writer.id} writes to ${volumeFullName(world, id)} on ${writer.row.node}, where ${node} cannot pause it; ${remedy}`;

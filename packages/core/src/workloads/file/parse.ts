@@ -7,7 +7,6 @@ import { isName } from "../spec/keys/values.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
 import { refuseBothSpellings } from "./count-key.ts";
-import { liveBackupWarnings } from "./live-backup.ts";
 import { locateKey } from "./locate-key.ts";
 import { misspelling } from "./misspelt-reference.ts";
 import { WorkloadReader, type FileEnvironment } from "./reader.ts";
@@ -50,7 +49,7 @@ export function readWorkloadTree(tree: Record<string, unknown>, around: FileEnvi
   const writesInstances = instances !== undefined && !("replicas" in tree);
   const { reader, file } = readWithReferences(writesInstances ? { ...others, replicas: instances } : others, around);
   refuseBothSpellings(reader, tree, []);
-  const warnings = [...reader.notes, ...slippedKeyWarnings(file), ...liveBackupWarnings(file)];
+  const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
   if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
     warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: collectSources(file, around), warnings };

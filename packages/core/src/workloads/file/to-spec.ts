@@ -10,6 +10,7 @@
  * Nothing is refused here. A file with errors is converted too, so that the rules can still check its other keys.
  */
 import { unpacksByDefault } from "../spec/archives.ts";
+import { storeBackupKeys } from "../spec/backup-keys.ts";
 import { normaliseSchedule } from "../spec/cron.ts";
 import { firmwareVolumes } from "../spec/firmware.ts";
 import { findImageTag } from "../spec/image-tag.ts";
@@ -17,7 +18,6 @@ import { storeKeys } from "../spec/keys/convert.ts";
 import { conversionOrder, inOrder, storedOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { buildBackupPolicy } from "./backup-section.ts";
 import { hasMachineSettings, withDependentDefaults } from "./dependent-defaults.ts";
 import type { WorkloadFile } from "./schema.ts";
 
@@ -46,7 +46,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   if (file.schedule !== undefined) spec.schedule = normaliseSchedule(file.schedule, file.time_zone);
   // 1 is also the default, so the spec must note that the file has written it: only then do host rollouts keep to it.
   if (spec.type === "daemon" && file.max_unavailable === 1) spec.limitsRollouts = true;
-  if (file.backup !== undefined) spec.backup = buildBackupPolicy(file.backup);
+  if (file.backup !== undefined) spec.backup = storeBackupKeys(file.backup);
   const imageTag =
     file.image !== undefined && pinned.image !== undefined && "reference" in pinned.image ? findImageTag(file.image) : undefined;
   if (imageTag !== undefined) spec.imageTag = imageTag;

@@ -2,6 +2,7 @@
 import { withoutDefaults, withoutUndefined } from "../../config/toml/defaults.ts";
 import { isTable, type Table } from "../../config/toml/file.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
+import { loadBackupKeys } from "../spec/backup-keys.ts";
 import { firmwareVolumes } from "../spec/firmware.ts";
 import { takesImageSignal } from "../spec/image-signal.ts";
 import { withImageTag } from "../spec/image-tag.ts";
@@ -12,7 +13,6 @@ import { exportOrder, inOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import { referenceForm } from "../spec/references.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { loadBackupKeys } from "./backup-section.ts";
 import { machineKeys, sections, sectionsByName, topKeys, type Key, type Keys, type WorkloadFile } from "./schema.ts";
 import { toSpec, type Pinned } from "./to-spec.ts";
 

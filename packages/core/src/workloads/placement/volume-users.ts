@@ -79,26 +79,54 @@ export function entryOfUser(world: World, { row }: Placement, id: string): Entry
   return entries.find((entry) => volumeIdOf(row.workload, row.slot, entry) === id);
 }
 
+/** An instance on another node than this one that writes to the application's volume. */
+export function findDistantWriter(world: World, id: string, node: string): Placement | undefined {
+  if (!isApplicationVolume(world, id)) return undefined;
+  return liveUsersOf(world, id).find((user) => user.row.node !== node && entryOfUser(world, user, id)?.readOnly !== true);
+}
+
 /**
  * The *lead* of an application's volume: the workload whose spec counts wherever a rule needs one, such as for the backup policy and its
  * hooks. The first criterion in which two workloads differ decides, and then their ids.
  */
 export function leadOf(world: World, id: string): Workload | undefined {
-  const ranked = mountingWorkloads(world, id).map((workload) => {
+  const users = mountingWorkloads(world, id).map((workload) => {
     const { spec, wanted } = workload.row;
-    const entry = entryFor(workload.id, spec.template.volumes, id);
+    return {
+      workload,
+      id: workload.id,
+      spec,
+      entry: entryFor(workload.id, spec.template.volumes, id),
+      isRemoved: isRemoved(wanted),
+    };
+  });
+  return chooseLead(users)?.workload;
+}
+
+interface VolumeUser {
+  readonly id: string;
+  readonly spec: WorkloadSpec;
+  /** That by which it mounts the volume. */
+  readonly entry: Entry | undefined;
+  readonly isRemoved?: boolean;
+}
+
+/** The same choice among specs that no workload has yet. */
+export function chooseLead<User extends VolumeUser>(users: readonly User[]): User | undefined {
+  const ranked = users.map((user) => {
+    const { spec, entry } = user;
     const listsIt = spec.backup?.volumes?.includes(entry?.name ?? "");
     const criteria = [
       entry !== undefined,
-      !isRemoved(wanted),
+      user.isRemoved !== true,
       listsIt === true,
       spec.backup !== undefined && listsIt === undefined,
       spec.type === "service",
       entry?.readOnly !== true,
     ];
-    return { workload, rank: criteria.reduce((rank, isMet) => 2 * rank + Number(isMet), 0) };
+    return { user, rank: criteria.reduce((rank, isMet) => 2 * rank + Number(isMet), 0) };
   });
-  return ranked.toSorted((a, b) => b.rank - a.rank || (a.workload.id < b.workload.id ? -1 : 1))[0]?.workload;
+  return ranked.toSorted((a, b) => b.rank - a.rank || (a.user.id < b.user.id ? -1 : 1))[0]?.user;
 }
 
 /** The workload that the volume belongs to: see `writerOf`. Of an application's volume it is the lead, or "" if nothing mounts it. */

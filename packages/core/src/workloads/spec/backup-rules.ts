@@ -24,21 +24,21 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
   yield* repositoryFaults(backup);
 }
 
-export function* scheduleFaults({ schedule, snapshotSchedule, drillSchedule }: BackupPolicy): Iterable<SpecFault> {
+export function* scheduleFaults({ schedule, snapshotSchedule, drillSchedule, overrides }: BackupPolicy): Iterable<SpecFault> {
+  const zones = new Set([overrides?.timeZone]);
   for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule, drill_schedule: drillSchedule })) {
     const wrong = given && cronFault(given.cron);
     if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
-    else if (given !== undefined && !isTimeZone(given.timeZone))
-      yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
+    else zones.add(given?.timeZone);
   }
+  if ([...zones].some((zone) => zone !== undefined && !isTimeZone(zone)))
+    yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
 }
 
-export function* repositoryFaults({ repository, schedule }: BackupPolicy): Iterable<SpecFault> {
+export function* repositoryFaults({ repository }: BackupPolicy): Iterable<SpecFault> {
   if (repository?.location === "")
     yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
   else if (repository !== undefined) yield* credentialFaults(repository);
-  else if (schedule !== undefined)
-    yield fault("repository", "scheduled backups need a repository", 'for example: repository = "/mnt/backups/web"');
 }
 
 function* drillFaults(backup: BackupPolicy, { vm }: Template): Iterable<SpecFault> {
@@ -51,8 +51,6 @@ function* drillFaults(backup: BackupPolicy, { vm }: Template): Iterable<SpecFaul
   const [key] = Object.entries(keys).find(([, value]) => value !== undefined) ?? [];
   if (key === undefined) return;
   if (vm?.engine !== "qemu") yield fault(key, "only a virtual machine under QEMU has drills", `leave ${key} out`);
-  else if (backup.repository === undefined)
-    yield fault("repository", "drills need a repository", 'for example: repository = "/mnt/backups/web"');
   else if (backup.drillConsole?.trim() === "")
     yield fault("drill_console", "any guest would pass with a blank text", 'for example: drill_console = "login:"');
 }

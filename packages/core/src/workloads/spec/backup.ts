@@ -7,7 +7,7 @@ import { referencesIn } from "./secrets.ts";
 export { BackupPolicy, Repository } from "./keys/backup.ts";
 export { HostKey, Location, Method, Region, Schedule, SecretReference } from "./keys/stored-values.ts";
 
-/** The policy of a `[backup]` without keys. */
+/** How a `[backup]` without keys is stored. `backupPolicyOf` gives the values that are in force. */
 export const defaultBackupPolicy = inOrder(storedOrder.backup, {
   ...storeKeys(backupSection.keys, {}),
   keep: {},

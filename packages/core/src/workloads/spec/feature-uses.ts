@@ -88,6 +88,10 @@ function* usesOutsideTemplate(spec: WorkloadSpec): Iterable<FeatureUse> {
   if ((backup?.volumes?.length ?? 0) > plainVolumesMax)
     yield use("manyVolumes", `more than ${plainVolumesMax} volumes in [backup]`);
   if (spec.shortName !== undefined) yield use("scopedNames", "a job with a name that is used elsewhere");
+  if (backup?.isUnscheduled === true) yield use("oneBackupPolicy", 'schedule = "none" in [backup]');
+  if (Object.values(backup?.keep ?? {}).includes(0)) yield use("oneBackupPolicy", "a keep_ rule of 0");
+  // The command leaves these two out in a cluster that cannot store them.
+  if ((backup?.overrides ?? backup?.inheritsRetention) !== undefined) yield use("oneBackupPolicy", "a merged [backup]");
 }
 
 function inReleasedOrder(uses: readonly FeatureUse[]): readonly FeatureUse[] {

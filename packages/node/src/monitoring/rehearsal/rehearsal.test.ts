@@ -126,7 +126,7 @@ describe("a rehearsal", () => {
   it("says what the schedule of backups can cost, however new the last backup is", async () => {
     const market = new Market("a1", "a2");
     const policy = { ...defaultBackupPolicy, repository: { location: "/mnt/backups", password: "${secrets:backup/password}" } };
-    await market.run("db", { ...on("a1"), backup: policy }, { volumes: [data] });
+    await market.run("db", { ...on("a1"), backup: { ...policy, volumes: [] } }, { volumes: [data] });
     const at = market.clock.now();
     const backup = { id: "b359aec7", at, bytes: 4_096, consistency: "hook" } as const;
     market.apply([VolumeBackedUp.of("db.0.data", { location: policy.repository.location, backup })]);

@@ -1,5 +1,4 @@
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { resolveBackupPolicy } from "@aether/core/internal/storage/backup/target";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { parseDefaultPolicy } from "@aether/core/internal/workloads/spec/default-backup";
@@ -7,7 +6,7 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { describe, expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, id, made, ordered, plain, policy, refusal, report, shown } from "./testing/job-market.ts";
+import { ask, made, ordered, plain, refusal, report, shown } from "./testing/job-market.ts";
 
 const section = { repository: "/default", password: "${secrets:backup/password}", schedule: "* * * * *" };
 
@@ -41,16 +40,6 @@ describe("the default backup policy", () => {
     });
     await report(market, job!.id, { outcome: made });
     expect(refusal(market, "SetSecret", "backup/password", { sealed: sealedSample("B") })).toContain("password of a repository");
-  });
-
-  it("leaves a policy with a repository alone, and completes one without", async () => {
-    expect(resolveBackupPolicy((await runWith({ backup: policy })).world, id)).toEqual(policy);
-    const { world } = await runWith({ backup: { ...defaultBackupPolicy, before: ["dump"] } });
-    expect(resolveBackupPolicy(world, id)).toMatchObject({
-      repository: { location: "/default" },
-      before: ["dump"],
-      keep: { daily: 7 },
-    });
   });
 
   it("skips a workload that lists no volume", async () => {

@@ -145,7 +145,11 @@ describe("a drill", () => {
       );
     expect(faults(policy, machineTemplate)).toEqual([]);
     expect(faults(policy, {})).toEqual(["only a virtual machine under QEMU has drills"]);
-    expect(faults(withoutRepository, machineTemplate)).toEqual(["drills need a repository"]);
+    const spec = specOf(
+      { backup: { ...withoutRepository, drillSchedule: everyMinute } },
+      { ...machineTemplate, volumes: [root] },
+    );
+    expect(refusal(m, "DeclareWorkload", "other", { spec })).toContain("needs a repository");
   });
 
   it("boots nothing that reaches beyond its own files", () => {

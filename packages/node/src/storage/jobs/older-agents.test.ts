@@ -5,14 +5,16 @@ import { planRestore } from "@aether/core/internal/storage/backup/replaced-data"
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { ownSnapshotsMax } from "@aether/core/internal/storage/job/limits";
 import { expect, it } from "vitest";
-import { ask, id, made, ordered, report, restore, running, shown } from "./testing/job-market.ts";
+import { ask, id, made, ordered, report, restore, running, shown, yearly } from "./testing/job-market.ts";
+
+const rules = { last: 1, daily: 7, weekly: 4, monthly: 6 };
 
 it.for([
-  { level: 7, agentLevel: 7, keep: { last: 1 }, problems: 0 },
+  { level: 7, agentLevel: 7, keep: rules, problems: 0 },
   { level: 8, agentLevel: 7, keep: {}, problems: 1 },
-  { level: 8, agentLevel: 8, keep: { last: 1 }, problems: 0 },
+  { level: 8, agentLevel: 8, keep: rules, problems: 0 },
 ])("at level $level, an agent of level $agentLevel prunes by $keep", async ({ level, agentLevel, keep, problems }) => {
-  const market = await running({ keep: { last: 1 } }, {}, agentLevel);
+  const market = await running({ schedule: yearly, keep: { last: 1 } }, {}, agentLevel);
   market.apply([FeatureLevelRaised.of("home", { from: level - 1, level })]);
   await report(market, await ask(market, { kind: "backup" }), { outcome: made });
   expect(ordered(market)[0]?.row.order?.policy.keep).toEqual(keep);

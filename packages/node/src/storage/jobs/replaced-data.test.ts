@@ -9,7 +9,7 @@ import { describe, expect, it } from "vitest";
 import { serviceText, servingSite } from "../../delivery/deployments/testing/site.ts";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, id, ordered, plain, policy, refusal, report, restore, running, shown } from "./testing/job-market.ts";
+import { ask, id, ordered, plain, policy, refusal, report, restore, running, shown, yearly } from "./testing/job-market.ts";
 
 const hourMs = 3_600_000;
 const keepAsOf = (m: Market, job: string) => m.world.get(volumeJobs, job)?.row.order?.keepAs;
@@ -29,7 +29,7 @@ async function finish(m: Market, job: string, volumes = [id]): Promise<string> {
 }
 
 async function restored(volume: object = {}) {
-  const m = raiseLevel(await running({}, volume, 7));
+  const m = raiseLevel(await running({ schedule: yearly }, volume, 7));
   return { m, name: await finish(m, await ask(m, restore)) };
 }
 

@@ -8,7 +8,20 @@ import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { describe, expect, it } from "vitest";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, id, made, ordered, plain, policy, refusal, report, repository, running, shown } from "./testing/job-market.ts";
+import {
+  ask,
+  id,
+  made,
+  ordered,
+  plain,
+  policy,
+  refusal,
+  report,
+  repository,
+  running,
+  shown,
+  yearly,
+} from "./testing/job-market.ts";
 
 const yearMs = 365 * 86_400_000;
 const listed = (backup: string, at: number) => ({ id: backup, at, bytes: null, consistency: "none" });
@@ -66,7 +79,7 @@ describe("a backup with a wrong date", () => {
   });
 
   it("keeps an earlier agent from removing any, and a newer one is told which must stay", async () => {
-    const m = await running({ keep: { last: 1 } });
+    const m = await running({ schedule: yearly, keep: { last: 1 } });
     await backUp(m, [listed("ffffffff", yearMs)]);
     async function upkeepAt(level: number) {
       m.reportAgent("a1", { level });
@@ -77,7 +90,7 @@ describe("a backup with a wrong date", () => {
       return [order?.policy.keep, order?.lastBackup];
     }
     expect(await upkeepAt(6)).toEqual([{}, undefined]);
-    expect(await upkeepAt(8)).toEqual([{ last: 1 }, made.backup.id]);
+    expect(await upkeepAt(8)).toEqual([{ last: 1, daily: 7, weekly: 4, monthly: 6 }, made.backup.id]);
   });
 });
 

@@ -1,6 +1,7 @@
 /** The section `[backup]` of a workload file, and the policy that it is stored as. */
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
+import { volumeBackupDefaults as defaults } from "../../../config/volume-backup-section.ts";
 import { between, listOf, text } from "../../../kernel/fields.ts";
 import { machineDisksMax } from "../storage.ts";
 import {
@@ -22,8 +23,10 @@ const secret = (name: string, doc: string) => ({
   ...key(is.value(SecretReference, "a reference to a secret"), `"\${secrets:backup/${name}}"`, "none", doc),
   secret: true as const,
 });
-const keep = (example: number, doc: string) => key(is.whole(1, 10_000), String(example), "none", doc);
-const Kept = optional(between(1, 10_000));
+/** The default of a key that `[volume_backup]` has too. */
+const inherited = (value: string | number | boolean): string => `the cluster's, or \`${JSON.stringify(value)}\``;
+const keep = (example: number, otherwise: string, doc: string) => key(is.whole(0, 10_000), String(example), otherwise, doc);
+const Kept = optional(between(0, 10_000));
 
 const ExcludedFolder = text(255);
 
@@ -32,8 +35,8 @@ const backupKeys = {
     ...key(
       is.value(Location, "/FOLDER, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH or s3:https://HOST/BUCKET"),
       '"/mnt/backups/web"',
-      "only snapshots",
-      "Where restic keeps the backups.",
+      "the cluster's",
+      "Where restic keeps the backups. It gets none of the cluster's credentials.",
     ),
     stored: field("repository.location", Location),
     tenants: operatorsByRule(),
@@ -74,7 +77,12 @@ const backupKeys = {
     tenants: operatorsByRule(),
   },
   schedule: {
-    ...key(is.schedule, '"30 2 * * *"', "only by hand", "When backups are made: see [schedules](#schedules)."),
+    ...key(
+      is.schedule,
+      '"30 2 * * *"',
+      inherited(defaults.schedule),
+      'When backups are made: see [schedules](#schedules). With `"none"`, only by hand.',
+    ),
     stored: convertedByCode("schedule", optional(Schedule)),
     tenants: free,
   },
@@ -84,7 +92,7 @@ const backupKeys = {
     tenants: free,
   },
   time_zone: {
-    ...key(is.textValue(64), '"Europe/Berlin"', "UTC", "Of all its schedules."),
+    ...key(is.textValue(64), '"Europe/Berlin"', "the cluster's, or UTC", "Of all its schedules."),
     stored: partOf("schedule.timeZone"),
     tenants: free,
   },
@@ -122,47 +130,59 @@ const backupKeys = {
   method: {
     ...key(
       is.oneOf(Method),
-      '"snapshot"',
-      "live",
-      "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen. A machine's disk is never read live.",
+      '"live"',
+      inherited(defaults.method),
+      "Whether the backup of a folder reads a copy made while the instance is frozen, or the live files. A machine's disk is never read live.",
     ),
     stored: field("method", optional(Method)),
     tenants: free,
   },
   max_pause: {
-    ...key(is.duration(0, 600_000), '"20s"', '`"5s"`', "How long the instance may be frozen while a snapshot is copied."),
+    ...key(
+      is.duration(0, 600_000),
+      '"20s"',
+      inherited(defaults.max_pause),
+      "How long the instance may be frozen while a snapshot is copied.",
+    ),
+    // This value, and that of `verify_percent`, stand for a key that is not written. See `overrides`.
     stored: field("maxPauseMs", between(0, 600_000), { default: 5_000 }),
     tenants: free,
   },
   keep_last: {
-    ...keep(3, "Keeps so many of the newest backups. Without any such rule, all are kept."),
+    ...keep(3, "up to 10 of the last 24 hours", "Keeps so many of the newest backups."),
     stored: field("keep.last", Kept),
     tenants: free,
   },
   keep_hourly: {
-    ...keep(24, "Keeps the last backup of so many hours that have one."),
+    ...keep(24, inherited(0), "Keeps the last backup of so many hours that have one. 0 turns this rule off."),
     stored: field("keep.hourly", Kept),
     tenants: free,
   },
   keep_daily: {
-    ...keep(7, "The same for days."),
+    ...keep(30, inherited(defaults.keep_daily), "The same for days."),
     stored: field("keep.daily", Kept),
     tenants: free,
   },
   keep_weekly: {
-    ...keep(4, "The same for weeks."),
+    ...keep(8, inherited(defaults.keep_weekly), "The same for weeks."),
     stored: field("keep.weekly", Kept),
     tenants: free,
   },
   keep_monthly: {
-    ...keep(12, "The same for months."),
+    ...keep(12, inherited(defaults.keep_monthly), "The same for months."),
     stored: field("keep.monthly", Kept),
     tenants: free,
   },
   keep_yearly: {
-    ...keep(3, "The same for years."),
+    ...keep(3, "0", "The same for years."),
     stored: field("keep.yearly", Kept),
     tenants: free,
+  },
+  keep_all: {
+    ...key(is.truth, "true", inherited(false), "Keeps every backup, whatever the other rules say."),
+    stored: field("keepAll", optional(Schema.Boolean)),
+    tenants: free,
+    feature: "oneBackupPolicy",
   },
   keep_snapshots: {
     ...key(is.whole(1, 50), "24", "`3`", "So many scheduled snapshots are kept."),
@@ -170,7 +190,12 @@ const backupKeys = {
     tenants: free,
   },
   verify_percent: {
-    ...key(is.whole(0, 100), "100", "`10`", "The share of the repository that is read back after each backup."),
+    ...key(
+      is.whole(0, 100),
+      "100",
+      inherited(defaults.verify_percent),
+      "The share of the repository that is read back after each backup.",
+    ),
     stored: field("verifyPercent", between(0, 100), { default: 10 }),
     tenants: free,
   },
@@ -206,16 +231,27 @@ export type Repository = typeof Repository.Type;
 export const BackupPolicy = Schema.Struct(
   inOrder(storedOrder.backup, {
     ...storedFields(backupKeys),
-    /** Absent: only snapshots. */
     repository: optional(Repository),
-    /** Options of `restic forget`. Empty: all backups are kept. */
+    /** Options of `restic forget`. A spec has those that were written. In a job's order, none means that all backups are kept. */
     keep: Schema.Struct(storedFields(backupKeys, "keep.")),
+    /** `schedule = "none"`. This field and the next two are only in a spec. Feature level 9. */
+    isUnscheduled: optional(Schema.Literal(true)),
+    /** Written values that the other fields would pass off as not written. */
+    overrides: optional(
+      Schema.Struct({
+        maxPauseMs: optional(between(0, 600_000)),
+        verifyPercent: optional(between(0, 100)),
+        timeZone: optional(text(64)),
+      }),
+    ),
+    /** Without it, the policy would be read as one that keeps all backups (old-data/backup-retention.ts). */
+    inheritsRetention: optional(Schema.Literal(true)),
   }),
 );
 export type BackupPolicy = typeof BackupPolicy.Type;
 
 export const backupSection = {
-  doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. A change restarts nothing.",
+  doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. Each key that you write replaces that of the cluster's `[volume_backup]`. A change restarts nothing.",
   keys: backupKeys,
   stored: convertedByCode("backup", optional(BackupPolicy)),
   feature: "volumeBackups",

@@ -17,6 +17,7 @@ import { routings } from "@aether/core/internal/delivery/routing/state";
 import { addTraffic, latencyBucket, noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Market } from "../../../workloads/scheduler/testing/market.ts";
 import { makeLog } from "../../../base/process/log.ts";
@@ -90,10 +91,11 @@ export class Site extends Market {
     const parsed = parseBlueprint(text.startsWith("name") ? text : `name = "shop"\n${text}`, around, choices);
     if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
     const pinned = (reference = "") => (reference.includes("@sha256:") ? { image: { reference } } : {});
+    const specOf = (...given: Parameters<typeof toSpec>) => fitBackupToLevel(toSpec(...given), featureLevelOf(this.world));
     const declared = parsed.ok.services.map((each) =>
-      declaredService(each, toSpec(each.workload.file, pinned(each.workload.file.image))),
+      declaredService(each, specOf(each.workload.file, pinned(each.workload.file.image))),
     );
-    const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, toSpec(each.workload.file, {})));
+    const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, specOf(each.workload.file, {})));
     return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...(jobs && { jobs }), ...fields };
   }
 

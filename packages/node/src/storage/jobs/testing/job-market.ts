@@ -13,6 +13,7 @@ export const repository = { location: "/backups", password: "${secrets:restic}" 
 export const policy: BackupPolicy = { ...defaultBackupPolicy, repository };
 export const restore = { kind: "restore", from: id, backup: "b359aec7" };
 export const made = { backup: { id: "b359aec7", bytes: 1, addedBytes: 1, consistency: "hook" } };
+export const yearly = { cron: "0 0 1 7 *", timeZone: "UTC" };
 export const everyMinute = { cron: "* * * * *", timeZone: "UTC" };
 
 /** db runs on a1, and a2 is there too. */
