@@ -277,4 +277,6 @@ export const featureTable = {
   guardedVolumes: { level: 9, agents: true, title: "volumes that keep their mounts, paths and owners" },
 
   keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },
+
+  sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
 } as const satisfies Record<string, FeatureDeclaration>;

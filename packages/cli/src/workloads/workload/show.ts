@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { ShownRefusal } from "@aether/core/internal/network/status/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { hasHomeNode } from "@aether/core/internal/workloads/spec/node-folders";
 import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
 import { readTarget } from "../exec/instances.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -72,7 +73,7 @@ const overdueText = ", overdue: the run before has not ended";
 
 /** What the instances do when their node loses contact. They are named only where they differ. */
 function cutOffText({ name, spec, instances }: WorkloadShown): string {
-  const isBound = spec.template.stay === true || spec.type === "daemon" || isTiedToNode(spec.template);
+  const isBound = hasHomeNode(spec) || spec.type === "daemon" || isTiedToNode(spec.template);
   const texts = {
     stop: `stops with its node's lease${spec.template.failoverMs === undefined ? "" : ", and fails over"}`,
     run: isBound ? "runs on" : "runs on, and moves only when a fence device or a person has proven its node off",

@@ -3,7 +3,8 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { isActive, placements } from "../../workloads/placement/state.ts";
+import { hasDataFolder } from "../../workloads/workload/state.ts";
 import { isLastCurrent } from "../../storage/drbd/state.ts";
 
 /** The volumes whose data may be only on this node: its own, and its replicas of volumes whose primary is silent, has left or is behind. */
@@ -52,6 +53,9 @@ export const singletonRefusal = (node: string): Rejection =>
 
 /** Why scaling down does not remove this node, or null. */
 export function stayRefusal(world: World, node: string): Rejection | null {
-  if (world.countBy(placements, "staying", node) === 0) return null;
+  const hasFolderWriter = world
+    .by(placements, "node", node)
+    .some(({ row }) => isActive(row) && hasDataFolder(world, row.workload));
+  if (!hasFolderWriter && world.countBy(placements, "staying", node) === 0) return null;
   return reject("conflict", `${node} runs a workload that stays there`, `to give that node up, first: aether node drain ${node}`);
 }

@@ -128,7 +128,7 @@ export const serviceKeys = {
   in_place: key(
     is.truth,
     "true",
-    "only with volumes, a fixed port, `singleton` or `stay`",
+    "only with volumes, writable mounts, a fixed port, `singleton` or `stay`",
     "New instances replace the old ones, and need no room beside them.",
   ),
   concurrency: key(

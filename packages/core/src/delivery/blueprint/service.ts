@@ -21,6 +21,7 @@ import { buildRollout } from "./strategies.ts";
 import { checkRoutePorts, readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
 import { withMounts, type VolumeMount } from "./volumes.ts";
 import { withFailover } from "./failover.ts";
+import { findDataFolder } from "../../workloads/spec/node-folders.ts";
 
 export interface ParsedService {
   readonly name: string;
@@ -95,7 +96,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   const spec = toSpec(workload.file, {});
   const hasBrokenPorts = reader.faults.some((fault) => [...path, "ports"].every((part, at) => fault.path[at] === part));
   if (!hasBrokenPorts) checkRoutePorts(reader, routes, spec.template.ports, [...path, "routes"]);
-  const whyInPlace = inPlaceReason(spec) ?? (keys.in_place === true ? "has in_place = true" : undefined);
+  const whyInPlace = inPlaceReason(spec) ?? explainChosenInPlace(spec, keys.in_place);
   // The flag is for the whole application, so it passes over a service that has no choice.
   const skipsStrategy = whyInPlace !== undefined && (shared.strategy ?? "immediate") !== "immediate";
   const rollout = buildRollout(deployment, skipsStrategy ? "immediate" : shared.strategy);
@@ -122,6 +123,13 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
     content: { version, routes, drain, concurrency, inPlace: whyInPlace !== undefined },
     workload: { ...workload, warnings },
   };
+}
+
+/** Why a service is replaced in place, although the cluster could run two of its releases. */
+function explainChosenInPlace(spec: WorkloadSpec, inPlace: boolean | undefined): string | undefined {
+  if (inPlace !== undefined) return inPlace ? "has in_place = true" : undefined;
+  const folder = findDataFolder(spec);
+  return folder === undefined ? undefined : `writes to the node's folder ${folder} without shared_mounts = true`;
 }
 
 /**

@@ -15,6 +15,7 @@ import { buildRollout } from "./strategies.ts";
 import type { Renames } from "../rename/commands.ts";
 import { splitMounts } from "./volumes.ts";
 import { mountsApplicationVolume } from "../../workloads/spec/storage.ts";
+import { findDataFolder } from "../../workloads/spec/node-folders.ts";
 
 /** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
 export interface DeclaredApplication extends CopyDeclaration {
@@ -61,13 +62,14 @@ export function writeBlueprint(application: DeclaredApplication, options: WriteO
 
 function writeServiceKeys({ name, settings, content }: DeclaredService, version: string | undefined): Table {
   const hasSource = (content.spec.template.artifact ?? content.spec.template.image) !== undefined;
+  const isInPlaceByDefault = (inPlaceReason(content.spec) ?? findDataFolder(content.spec)) !== undefined;
   const keys = {
     name,
     // Without the key it would be the name of the artifact.
     version: version === "" && !hasSource ? undefined : version,
     ...(content.spec.type === "daemon" ? { per_node: true } : { instances: settings.instances }),
     min_available: settings.minAvailable ?? undefined,
-    in_place: (content.inPlace && inPlaceReason(content.spec) === undefined) || undefined,
+    in_place: content.inPlace === isInPlaceByDefault ? undefined : content.inPlace,
     concurrency: content.concurrency || undefined,
   };
   return writeKeys(keys, serviceKeys);

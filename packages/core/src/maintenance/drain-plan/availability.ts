@@ -2,6 +2,7 @@
 import type { InstanceShown, WorkloadShown } from "../../workloads/workload/shapes.ts";
 import { primaryRole } from "../../workloads/spec/roles.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 /** Why this ready instance may not stop now. Undefined if it may. */
 export function explainHeldStop(instance: InstanceShown, workload: WorkloadShown): string | undefined {
@@ -20,7 +21,7 @@ export function explainHeldStop(instance: InstanceShown, workload: WorkloadShown
 /** The instances before this one that stay down on its node have stopped by then. A primary is the last of them. */
 function explainFloor(instance: InstanceShown, workload: WorkloadShown, minAvailable: number): string | undefined {
   const { name, fullName = name, ready, spec, instances, volumes } = workload;
-  const staysDown = spec.template.stay === true || volumes.some((each) => tiesTo(instance.node, each));
+  const staysDown = hasHomeNode(spec) || volumes.some((each) => tiesTo(instance.node, each));
   const here = instances.filter((each) => each.ready && each.node === instance.node);
   const inOrder = here.toSorted((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
   const stoppedBefore = staysDown ? inOrder.findIndex((each) => each.name === instance.name) : 0;

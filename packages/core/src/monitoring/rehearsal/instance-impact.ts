@@ -18,6 +18,7 @@ import type { SchedulerPlay } from "./play-scheduler.ts";
 import { returns, serves, unknown, waits, type Impact, type Subject } from "./subjects.ts";
 import { placementFailsOver } from "../../storage/failover/automatic.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 /** For the auction, the order and the receipts. */
 const startMsMin = 5_000;
@@ -116,7 +117,8 @@ function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { 
       `${name} loses the majority of its peers, with any writes that only they have`,
       "run three or five peers that fail apart: aether volume migrate --help",
     );
-  if (type === "daemon" || template.stay === true) return waits(`${name} stays on ${where}`, `run ${name} on a further node`);
+  if (type === "daemon" || hasHomeNode(workload.row.spec))
+    return waits(`${name} stays on ${where}`, `run ${name} on a further node`);
   if (lost.some(({ row }) => isTiedByData(silent, row)))
     return waits(`${name} needs its data on ${where}`, adviseFailover(subject.application));
   const unproven = lost.find(({ id }) => world.get(placements, id)?.row.ended === null);

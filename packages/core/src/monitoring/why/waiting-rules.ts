@@ -32,6 +32,7 @@ import { eventsOfWorkload, findNewestChange } from "./definitions.ts";
 import { nodeTopic, type Logged } from "./history.ts";
 import { listUnmetNeeds } from "./needs.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 interface Wait {
   readonly workload: Workload;
@@ -97,7 +98,7 @@ const onlyNodesAway: Rule<Wait> = ({ workload, former }, inquiry) => {
   const { world } = inquiry;
   const { constraints, template } = workload.row.spec;
   const held = volumesOfWorkload(world, workload.id).flatMap(({ row }) => (isShared(row.driver) ? [] : row.node));
-  const stays = template.stay === true || template.singleton;
+  const stays = hasHomeNode(workload.row.spec) || template.singleton;
   const tied = [...held, ...(stays ? world.by(placements, "workload", workload.id).map(({ row }) => row.node) : [])];
   const matching = listMatchingNodes(inquiry, workload);
   const areAllAway = matching.every((node) => node.unavailable !== null || node.hasFullDisk === true);

@@ -1,19 +1,22 @@
-/** The node of an instance that `stay`s: docs/internals/workloads/workloads.md. */
+/** The node of an instance that `stay`s, or keeps its data in a folder of the node: docs/internals/workloads/workloads.md. */
 import { fences, isProven } from "../../fencing/fence/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibility, placementPresence } from "../../workloads/placement/eligibility.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 /** The placement that fixes the home node: the newest that was not refused. `placements` are newest first. clean-up.ts keeps its row. */
-export const homePlacement = ({ template }: WorkloadSpec, placements: readonly Placement[]): Placement | undefined =>
-  template.stay === true ? placements.find(({ row }) => row.ended !== "refused") : undefined;
+export const homePlacement = (spec: WorkloadSpec, placements: readonly Placement[]): Placement | undefined =>
+  hasHomeNode(spec) ? placements.find(({ row }) => row.ended !== "refused") : undefined;
 
 /** Undefined when any node may take it: it has never run, or an operator has given its node up or named others. */
 export function findHomeNode(world: World, spec: WorkloadSpec, placements: readonly Placement[]): string | undefined {
   const row = homePlacement(spec, placements)?.row;
   const { nodes } = spec.constraints;
-  if (row === undefined || row.ended === "fenced" || (nodes.length > 0 && !nodes.includes(row.node))) return undefined;
+  // Only the wipe of its host fences a placement that stays. Any other fence leaves the node's folders as they are.
+  const isWiped = row?.ended === "fenced" && spec.template.stay === true;
+  if (row === undefined || isWiped || (nodes.length > 0 && !nodes.includes(row.node))) return undefined;
   return findCandidate(world, row.node) === undefined && placementPresence(world, row) === "gone" ? undefined : row.node;
 }
 

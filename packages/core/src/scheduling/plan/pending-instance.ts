@@ -29,6 +29,7 @@ import { locateGroup } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, type Group } from "../../storage/claim/volume-group.ts";
 import { applicationOfSpec, volumeFullName } from "../../workloads/placement/volume-users.ts";
 import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network.ts";
+import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -85,7 +86,8 @@ export function findPendingInstance(
   const name = `${id}.${slot}`;
   const spec = specWithDisks(world, name, declared);
   const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(declared)))?.row;
-  if (holder?.stay === true && placementPresence(world, holder) === "lost") return awayFromHome(name, holder.node, "contact");
+  const isAtHome = holder !== undefined && (holder.stay === true || findDataFolder(declared) !== undefined);
+  if (isAtHome && placementPresence(world, holder) === "lost") return awayFromHome(name, declared, holder.node, "contact");
   if (holder !== undefined) return placementPresence(world, holder) === "present" ? null : heldBy(world, name, holder);
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && placementPresence(world, last.row) === "present") return null;
@@ -128,7 +130,7 @@ export function findPendingInstance(
     if (volume !== undefined && isPlugged(entry)) needs.push(...attachmentNeeds(volume.row));
     if (volume?.row.used === true) needs.push(`volume:${storageKey(asMigrated(entry, volume.row))}:${volume.id}`);
   }
-  const away = spec.template.stay === true && node !== undefined ? homeObstacle(world, name, node, spec.constraints) : null;
+  const away = hasHomeNode(spec) && node !== undefined ? homeObstacle(world, name, node, spec) : null;
   if (away !== null) return away;
   const isAvoided = ({ row }: Placement): boolean =>
     row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
@@ -248,19 +250,22 @@ const volumeNodeText: Readonly<Record<string, string>> = {
   apart: "does not hold its other volumes",
 };
 
-function homeObstacle(world: World, instance: string, node: string, constraints: Constraints): Obstacle | null {
+function homeObstacle(world: World, instance: string, node: string, spec: WorkloadSpec): Obstacle | null {
   const candidate = findCandidate(world, node);
-  const why = candidate === undefined ? "contact" : ineligibility(candidate, constraints);
-  return why === null ? null : awayFromHome(instance, node, why);
+  const why = candidate === undefined ? "contact" : ineligibility(candidate, spec.constraints);
+  return why === null ? null : awayFromHome(instance, spec, node, why);
 }
 
-function awayFromHome(instance: string, node: string, why: string): Obstacle {
+function awayFromHome(instance: string, spec: WorkloadSpec, node: string, why: string): Obstacle {
   const texts: Readonly<Record<string, string>> = {
     contact: `cannot be reached. To give that node up: aether node shutdown ${node} --force --reason TEXT`,
     duty: `is not on duty. To go on: aether node undrain ${node}`,
   };
   const text = texts[why] ?? "does not match. To move it, name other nodes in [constraints]";
-  return { reason: "stay", detail: `${instance} stays on ${node}, which ${text}` };
+  const folder = spec.template.stay === true ? undefined : findDataFolder(spec);
+  const cause =
+    folder === undefined ? "" : `. It writes to ${folder} there; if all nodes share that folder, write shared_mounts = true`;
+  return { reason: "stay", detail: `${instance} stays on ${node}, which ${text}${cause}` };
 }
 
 /** After a recovery a node may run a placement of which the cluster has no row. */

@@ -27,6 +27,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
 import type { Change, DrainFit, Fit } from "./shapes.ts";
 import { findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
 export interface Demand {
   /** Of the workload or the service. */
@@ -73,8 +74,8 @@ export function listDrainDemands(world: World, node: string): readonly Demand[] 
   });
 }
 
-const isBoundToNode = ({ template }: WorkloadSpec): boolean =>
-  template.stay === true || template.volumes.some(({ driver }) => !isShared(driver));
+const isBoundToNode = (spec: WorkloadSpec): boolean =>
+  hasHomeNode(spec) || spec.template.volumes.some(({ driver }) => !isShared(driver));
 
 /** Whom to ask for a bid, and about what. */
 export function listBidders(world: World, demands: readonly Demand[]): { names: readonly string[]; needs: readonly string[] } {

@@ -11,7 +11,7 @@ import { VolumePathsRecorded, VolumeReleased, VolumeUsed } from "../../storage/v
 import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import { isTiedToNode } from "../spec/lease.ts";
 import { isPlugged, isReader, isStandalone } from "../spec/storage.ts";
-import { templateAt, workloads } from "../workload/state.ts";
+import { hasDataFolder, templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementLinesKept, PlacementMoveRequested, PlacementReported } from "./events.ts";
@@ -48,7 +48,7 @@ export const placementRules = [
     const row = world.get(placements, id)?.row;
     if (row === undefined || !isActive(row)) return reject("not_found", `no placement ${id} is running`);
     if (!isMovable(world, row))
-      return reject("conflict", `${id} cannot move`, "only services without volumes and without stay do");
+      return reject("conflict", `${id} cannot move`, "only services without stay, volumes and writable mounts do");
     return { events: row.moving ? [] : [PlacementMoveRequested.of(id, {})] };
   }),
 ];
@@ -61,9 +61,13 @@ function withoutPowerFacts({ powerCuts: _powerCuts, isPaused: _isPaused, ...stat
 }
 
 export const isMovable = (world: World, row: PlacementRow): boolean =>
-  row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
+  row.workloadType === "service" &&
+  row.stay !== true &&
+  templateOf(world, row)?.volumes.length === 0 &&
+  !hasDataFolder(world, row.workload);
 
 export function isTiedByData(world: World, row: PlacementRow): boolean {
+  if (hasDataFolder(world, row.workload)) return true;
   const template = (row.exclusive === true ? templateOf(world, row) : undefined) ?? { volumes: [] };
   const onDrbd = volumesOf(
     world,

@@ -8,6 +8,7 @@ import { slotOf } from "../spec/storage.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { templateAt, type WorkloadRow } from "../workload/state.ts";
 import { findCandidate, mismatch, placementPresence, whyNoNewWork } from "./eligibility.ts";
+import { hasHomeNode } from "../spec/node-folders.ts";
 
 export type Workload = Stored<WorkloadRow>;
 
@@ -78,13 +79,11 @@ export function countsAsReady(world: World, placement: Placement): boolean {
 }
 
 /** Two bridged placements of one instance would share their MAC and IP address, and two peers their name. */
-export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
-  type === "daemon" ||
-  template.singleton ||
-  template.stay === true ||
-  template.volumes.length > 0 ||
-  template.peers !== undefined ||
-  (template.vm?.network ?? template.vm?.nics) !== undefined;
+export function isExclusive(spec: WorkloadSpec): boolean {
+  const { singleton, peers, vm } = spec.template;
+  const hasOwnAddress = peers !== undefined || (vm?.network ?? vm?.nics) !== undefined;
+  return spec.type === "daemon" || singleton || hasHomeNode(spec) || spec.template.volumes.length > 0 || hasOwnAddress;
+}
 
 export const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
   (ended === "succeeded" || (ended === "failed" && stop === null)) && !retired && report?.state.run === run;

@@ -8,6 +8,7 @@ import { listOnlyAwaited, listUsedServices } from "../spec/bindings.ts";
 import { hasMetricsPort } from "../spec/private-network.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
+import { findDataFolder } from "../spec/node-folders.ts";
 import { portKey } from "../spec/needs.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
@@ -241,3 +242,9 @@ function step(row: WorkloadRow, event: Step, at: number): WorkloadRow {
 
 /** A release stands for its service. */
 export const serviceIdOf = (world: World, id: string): string => world.get(workloads, id)?.row.spec.service ?? id;
+
+/** Whether the workload's instances keep their data in a folder of their nodes. */
+export function hasDataFolder(world: World, workload: string): boolean {
+  const spec = world.get(workloads, workload)?.row.spec;
+  return spec !== undefined && findDataFolder(spec) !== undefined;
+}

@@ -213,6 +213,17 @@ export const runKeys = {
     stored: field("template.stay", optional(Schema.Literal(true)), { omitted: false }),
     tenants: withinPolicy(),
   },
+  shared_mounts: {
+    ...key(
+      is.truth,
+      "true",
+      "an instance that can write to a mounted folder keeps its node, and is replaced in place",
+      "Its [`[[mounts]]`](#mounts) show the same files on every node, as on NFS, and several instances may write there at once.",
+    ),
+    stored: field("sharedMounts", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    feature: "sharedMounts",
+  },
   uses: {
     ...key(
       is.names(UsedName, 32),

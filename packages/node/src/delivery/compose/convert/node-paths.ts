@@ -32,6 +32,4 @@ export function bindNodePath(
   shown.mounts.push({ source, path, read_only: isReadOnly || undefined });
   if (looksLikeFile(source))
     return c.note("changed", place, `${source} looks like a file, and only a folder of a node can be mounted`, asFolder);
-  const remedy = "make it there; if it holds data, keep the service on that node with x-aether: {constraints: {nodes: [NAME]}}";
-  return c.note("changed", place, `${source} is a folder of whichever node has one`, remedy);
 }
