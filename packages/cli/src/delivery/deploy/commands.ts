@@ -193,6 +193,7 @@ export const deployCommands: readonly CommandSpec[] = [
     args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
     flags: [
       { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      confirmVolume,
       reason,
       ...following,
     ],

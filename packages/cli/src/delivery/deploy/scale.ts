@@ -3,9 +3,9 @@ import { totalMax } from "@aether/core/internal/delivery/release/release";
 import { ScaleService } from "@aether/core/internal/delivery/application/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
-import { readStakes } from "../../base/placement/stakes.ts";
+import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
+import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -24,8 +24,8 @@ export const run: Run = (call, shell) =>
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
     const body = { total, floor: total, cause: call.text("reason") ?? "set by hand" };
-    await confirmStakes(shell, await readStakes(api, ScaleService.unparsed(name, body)), []);
-    await clientOf(api).applications.scale(name, once({ body }));
+    const consent = await confirmStakes(shell, await readStakes(api, ScaleService.unparsed(name, body)), confirmedVolumes(call));
+    await sendWithConsent(consent, (fields) => clientOf(api).applications.scale(name, once({ body: { ...body, ...fields } })));
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)

@@ -98,7 +98,7 @@ describe.skipIf(chromiumPath === undefined)("a failure", { timeout: 240_000 }, (
     await tab.page.getByLabel("Instances", { exact: true }).fill("2");
     await tab.sees(warning, tab.page.getByRole("dialog"));
     await tab.page.keyboard.press("Escape");
-    expect(await typed("aether app scale db --instances 2 --detach")).toContain(warning);
+    expect(await typed("aether app scale db --instances 2 --confirm-volume db.1.data --detach")).toContain(warning);
   });
 
   it("of a database makes its application failing", async () => {

@@ -140,6 +140,7 @@ export const workloadCommands: readonly CommandSpec[] = [
     examples: [{ line: "aether workload scale web --instances 3", about: "" }],
     flags: [
       { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      confirmVolume,
       ...following,
     ],
     load: () => import("./scale.ts"),

@@ -4,7 +4,7 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { readStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
+import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followStart } from "./follow.ts";
 import { withWorkloads } from "./with-workloads.ts";
@@ -23,11 +23,15 @@ export const run: Run = (call, shell) =>
     if (["stopping", "stopped", "removed"].includes(state))
       throw new Failure(exit.rejected, `${name} is ${state}`, `see: aether workload show ${name}`);
     const body = { spec: { ...spec, replicas } };
-    await confirmStakes(shell, await readStakes(api, DeclareWorkload.unparsed(name, body)), []);
+    const consent = await confirmStakes(
+      shell,
+      await readStakes(api, DeclareWorkload.unparsed(name, body)),
+      confirmedVolumes(call),
+    );
     await followStart(
       connection,
       name,
-      await clientOf(api).workloads.declare(name, once({ body, ifVersion: version })),
+      await clientOf(api).workloads.declare(name, once({ body: { ...body, ...consent }, ifVersion: version })),
       call,
       shell,
     );

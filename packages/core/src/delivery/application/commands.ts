@@ -31,7 +31,7 @@ export const deployFields = {
   ...consentFields,
 };
 /** `total`: the number of instances. `floor`: the least that scaling may go down to; if it is left out, the present floor holds. */
-export const scaleFields = { total: Total, floor: optional(Total), cause: text(300) };
+export const scaleFields = { total: Total, floor: optional(Total), cause: text(300), ...consentFields };
 export const revertFields = { to: optional(ReleaseNumber), ...consentFields };
 
 /** The id is the application's name. Answer: `DeployPlan`. */

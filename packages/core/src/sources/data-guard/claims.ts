@@ -18,6 +18,8 @@ export interface Claim {
   readonly owner: string;
   readonly spec: WorkloadSpec;
   readonly instances: number;
+  /** As many as scaling by itself may add, at a time when nobody can be asked. */
+  readonly instancesMax: number;
   readonly routes: readonly string[];
   /** Something can connect to it. */
   readonly isServing: boolean;
@@ -38,6 +40,7 @@ function claimOfService(world: World, name: string): Claim | undefined {
     owner: applicationOwner(row.application),
     spec: release.spec,
     instances: row.total,
+    instancesMax: Math.max(row.total, row.settings.scaling?.max ?? 0),
     routes: release.routes.map(routeText),
     isServing: row.total > 0 && row.stable !== null && release.spec.template.ports.length > 0,
   };
@@ -57,6 +60,7 @@ function claimOfWorkload(world: World, name: string): Claim | undefined {
     owner: spec.application === undefined ? workloadOwner(name) : applicationOwner(spec.application),
     spec,
     instances: spec.replicas,
+    instancesMax: spec.replicas,
     routes,
     isServing: row.wanted === "running" && spec.type !== "job" && spec.template.ports.length > 0,
   };

@@ -171,8 +171,10 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
 }
 
 /**
- * A new volume needs consent in one case: the files no longer declare a service that has a volume of the same name, and runs on. That is
- * how a renamed service looks. If the old volume is left unused, the consent to that covers the new one.
+ * A new volume needs consent in two cases:
+ * - The files no longer declare a service that has a volume of the same name, and runs on. That is how a renamed service looks. If the old
+ *   volume is left unused, the consent to that covers the new one.
+ * - A further instance would serve it beside one that has data. Clients then reach two separate databases at one address.
  */
 function findEmpty(
   { before, after, claims }: Comparison,
@@ -188,7 +190,7 @@ function findEmpty(
     if (next === undefined) return [];
     const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
     const fresh = plannedVolumes(next, old).filter(({ id }) => !isKept(after, next, id));
-    return fresh.flatMap(({ id, firstId, sizeBytes, isSeeded }): VolumeAtStake | [] => {
+    return fresh.flatMap(({ id, firstId, sizeBytes, isSeeded, isMachineImage }): VolumeAtStake | [] => {
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
       const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
@@ -199,8 +201,10 @@ function findEmpty(
       if (joinsPeers && predecessor === undefined) return [];
       const insteadOf = predecessor ?? ofFirstInstance;
       if (isSeeded && insteadOf === undefined) return [];
+      const splitsData = ofFirstInstance !== undefined && id !== firstId && !isMachineImage && hasOneAddress(after, next);
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
-      const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
+      const needsConsent = renamed !== undefined || (splitsData && predecessor === undefined);
+      const stake = { volume: id, effect: "empty", needsConsent, sizeBytes, owner: next.owner } as const;
       return {
         ...stake,
         ...nameOfStake(nameNewVolume, id),
@@ -210,6 +214,10 @@ function findEmpty(
     });
   });
 }
+
+/** An application's service has a name on the private network even without a port. */
+const hasOneAddress = (world: World, { name, spec }: Claim): boolean =>
+  spec.type === "service" && (world.get(services, name) !== undefined || spec.template.ports.length > 0);
 
 /** `*` stands for the nodes of a daemon, which finds its data again if one of them has kept the volume. */
 function isKept(world: World, claim: Claim, id: string): boolean {
@@ -234,6 +242,8 @@ const namePartIfNew = ({ id, row }: Volume): string =>
 interface PlannedVolume {
   /** It starts with the files of its seed, so it is listed only if other data was meant. */
   readonly isSeeded: boolean;
+  /** A machine's disk that starts as a copy of an image, as each machine's own is meant to. */
+  readonly isMachineImage: boolean;
   readonly id: string;
   /** The same volume of instance 0. */
   readonly firstId: string;
@@ -246,10 +256,15 @@ function plannedVolumes(next: Claim, old: Claim | undefined): readonly PlannedVo
   return own.flatMap((entry) => {
     const firstId = volumeIdOf(next.name, "0", entry);
     const isKnown = old !== undefined && namesVolume(old, firstId);
-    const planned = { firstId, sizeBytes: entry.sizeBytes, isSeeded: entry.seed !== undefined };
+    const planned = {
+      firstId,
+      sizeBytes: entry.sizeBytes,
+      isSeeded: entry.seed !== undefined,
+      isMachineImage: entry.image !== undefined || entry.path === "/",
+    };
     if (entry.ofApplication !== undefined) return isKnown ? [] : [{ id: firstId, ...planned }];
-    const first = isKnown ? old.instances : 0;
-    const count = Math.min(next.instances - first, emptyInstancesListed);
+    const first = isKnown ? old.instancesMax : 0;
+    const count = Math.min(next.instancesMax - first, emptyInstancesListed);
     const numbered = Array.from({ length: count }, (_, offset) => String(first + offset));
     const everyNode = isKnown ? [] : ["*"];
     const slots = next.spec.type === "daemon" ? everyNode : numbered;

@@ -215,9 +215,41 @@ describe("a command whose own words name what happens", () => {
     const bench = withApplication();
     const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
     expect(bench.preview(scale(2))).toEqual(["volume db.1.data starts empty; the data is in db.0.data"]);
-    expect([bench.ask(scale(2)), bench.ask(scale(1))]).toEqual(["ok", "ok"]);
+    expect([bench.ask(scale(2), { confirmVolumes: ["db.1.data"] }), bench.ask(scale(1))]).toEqual(["ok", "ok"]);
     bench.must({ ...bench.deploy("one", "pgdata"), confirmVolumes: ["db.0.data", "db.1.data"] });
     expect(bench.ask(RollBackDeployment.of("db.2", {}))).toBe("ok");
+  });
+});
+
+describe("a further instance beside one that has data", () => {
+  const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
+  const split = "data is at stake: volume db.1.data starts empty; the data is in db.0.data";
+  const asks = (first: string, next: string): readonly string[] => {
+    const bench = new Bench();
+    bench.run({ "db.toml": first });
+    return bench.stakes({ "db.toml": next }).asks;
+  };
+
+  it("needs consent for its empty volume, but not to get its own data back", () => {
+    const bench = withApplication();
+    expect(bench.try(scale(2))).toMatchObject({ message: split, hint: expect.stringMatching(/db\.1\.data.*has its own data/) });
+    expect(bench.ask(scale(2), { confirmVolumes: ["db.1.data"] })).toBe("ok");
+    expect([bench.ask(scale(1)), bench.ask(scale(2))]).toEqual(["ok", "ok"]);
+  });
+
+  it("needs it in a file too, also if scaling would add the instance by itself", () => {
+    const service = (keys: string) => blueprintText("one", `${keys}\n${serviceVolumeText()}`, "db");
+    expect(asks(service(""), service("instances = 2"))).toEqual(["db.1.data"]);
+    expect(asks(service(""), service("scaling = { max_instances = 3 }"))).toEqual(["db.1.data", "db.2.data"]);
+    const workload = (replicas: number) => workloadText(`replicas = ${replicas}\nports = [{ name = "sql" }]\n${volumeText()}`);
+    expect(asks(workload(1), workload(2))).toEqual(["db.1.data"]);
+  });
+
+  it("needs none if its peers give it the data, or if the service has no volumes", () => {
+    const group = (instances: number) =>
+      blueprintText("one", `instances = ${instances}\npeers = {}\n${serviceVolumeText()}`, "db");
+    expect(asks(group(1), group(3))).toEqual([]);
+    expect(asks(blueprintText("one"), blueprintText("one", "instances = 5"))).toEqual([]);
   });
 });
 

@@ -25,6 +25,8 @@ type Covers = (stake: VolumeAtStake, command: Command, world: World) => boolean;
 
 const keepsData: Covers = ({ effect }) => effect === "unused";
 
+const goesBack: Covers = ({ effect }) => effect === "unused" || effect === "empty";
+
 /**
  * The Kubernetes operator, also that of 0.6.0, gives each object's workload an owner of its own, and removes it by pruning with no object.
  * That names one workload, as `RemoveWorkload` does. Any other owner's empty list may be the output of a script that has failed.
@@ -41,9 +43,9 @@ export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
   // The workload that is named gets the data that it had.
   [RecoverWorkload.type, ({ effect }) => effect === "handed-over"],
   // These three go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.
-  [RollBackDeployment.type, keepsData],
-  [RevertVm.type, keepsData],
-  [ApplyRestore.type, keepsData],
+  [RollBackDeployment.type, goesBack],
+  [RevertVm.type, goesBack],
+  [ApplyRestore.type, goesBack],
   [
     ApplyObjects.type,
     ({ effect }, command) => effect === "unused" && deletesKubernetesObject(command as typeof ApplyObjects.Type),

@@ -56,10 +56,15 @@ export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
     return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${aside.volume}`];
   const renameHint = volumes.find((each) => each.renameHint !== undefined)?.renameHint;
   if (renameHint !== undefined) return [renameHint];
+  if (volumes.some(isOfFurtherInstance))
+    return ["each instance has its own data, unless the program replicates it: docs/guides/delivery/clustered-software.md"];
   const kept = volumes.find(({ effect }) => effect === "unused")?.volume ?? volumes.find((each) => each.insteadOf)?.insteadOf;
   const [from, , name] = kept?.split(".") ?? [];
   return name === undefined ? [] : [`if this is a rename, give the volume name = "${name}" and from = "${from}"`];
 }
+
+/** Such as db.1.data, while the data is in db.0.data. */
+const isOfFurtherInstance = ({ volume, insteadOf }: VolumeAtStake): boolean => volume.replace(/\.\d+\./, ".0.") === insteadOf;
 
 /** "--confirm-volume a,b". */
 export const formatConfirmFlag = (volumes: readonly VolumeAtStake[]): string =>

@@ -80,8 +80,8 @@ export function ScaleWorkload({
     const now = await call<WorkloadShown>(apiPaths.workloads.get(name));
     // Declaring it would also start it.
     if (isStopped(now)) throw failure(`${name} is ${now.state}`, "start it first");
-    await requireConsent(declaring(now.spec, count), answers);
-    const body = { spec: { ...now.spec, replicas: Number(count) } };
+    const consent = await requireConsent(declaring(now.spec, count), answers);
+    const body = { spec: { ...now.spec, replicas: Number(count) }, ...consent };
     await request(apiPaths.workloads.declare(name), {
       method: "PUT",
       body,
@@ -251,8 +251,8 @@ export function ScaleService({ name, total }: { readonly name: string; readonly 
   const sizeOf = ({ count = String(total) }: Answers) => ({ total: Number(count), floor: Number(count), cause: "set by hand" });
   const scaling = (answers: Answers) => [{ type: "ScaleService", id: name, ...sizeOf(answers) }];
   const run = async (answers: Answers): Promise<void> => {
-    await requireConsent(scaling(answers), answers);
-    const body = { ...sizeOf(answers), ...(answers["reason"] && { cause: answers["reason"] }) };
+    const consent = await requireConsent(scaling(answers), answers);
+    const body = { ...sizeOf(answers), ...consent, ...(answers["reason"] && { cause: answers["reason"] }) };
     await request(apiPaths.applications.scale(name), { method: "POST", body });
   };
   return (

@@ -121,7 +121,7 @@ describe("the restore of an application", () => {
     await site.pass(2_000);
     expect([site.running(), site.open("restore").filter(({ row }) => row.state === "swapping").length]).toEqual(["", 5]);
     await site.reportAll(others, { outcome: {} });
-    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    await site.order("ScaleService", "db", { total: 3, cause: "a test", confirmVolumes: ["db.2.data", "db.2.wal"] });
     await site.pass(10_000);
     expect(site.running()).toBe("");
     await report(site, last!.id, { outcome: {} });
@@ -196,7 +196,7 @@ describe("the restore of an application", () => {
     site.apply([GenerationBegun.of(generationId, { generation: 2, clusterId })]);
     site.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
     await site.pass();
-    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    await site.order("ScaleService", "db", { total: 3, cause: "a test", confirmVolumes: ["db.2.data", "db.2.wal"] });
     expect([site.open("restore"), site.why("db")?.join()]).toEqual([[], expect.stringContaining("may be restored")]);
   });
 
@@ -207,7 +207,7 @@ describe("the restore of an application", () => {
       const answer = site.try(restore);
       return answer.ok ? "accepted" : answer.rejection.hint;
     };
-    await site.order("ScaleService", "db", { total: 3, cause: "a test" });
+    await site.order("ScaleService", "db", { total: 3, cause: "a test", confirmVolumes: ["db.2.data", "db.2.wal"] });
     await site.pass(5_000);
     expect(hint()).toBe("first: aether app scale shop/db --instances 2");
     await site.order("ScaleService", "db", { total: 2, cause: "a test" });
