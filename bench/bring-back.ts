@@ -69,7 +69,7 @@ async function bootstrap(repository: string, home: string): Promise<Bootstrapped
     const between = (from: number, to: number): number => Math.round((steps.get(to) ?? NaN) - (steps.get(from) ?? NaN));
     return { verifyMs: between(5, 6), restoreMs: between(13, 14), totalMs };
   } finally {
-    await run(["cluster", "destroy", "bench", "--yes"], home, () => undefined);
+    await run(["cluster", "destroy", "bench", "--yes", "--volumes"], home, () => undefined);
   }
 }
 

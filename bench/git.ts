@@ -85,6 +85,6 @@ try {
   await measure("1,000 objects in as many files, by webhook", hook);
 } finally {
   await server.close();
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }

@@ -32,7 +32,7 @@ async function measure(what: string): Promise<readonly string[]> {
     const steps = await aether("cluster", "bootstrap", "--config", operator.file);
     seconds.push((performance.now() - began) / 1000);
     if (run === 0) console.error(steps);
-    await aether("cluster", "destroy", "--yes");
+    await aether("cluster", "destroy", "--yes", "--volumes");
   }
   return [what, ...[lowest, median, highest].map((of) => `${fixed(of(seconds), 1)} s`)];
 }

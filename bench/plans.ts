@@ -73,6 +73,6 @@ try {
   await measure("plan, none changed", 0);
   console.log(`export: ${await timed(0, "export", "--to", join(operator.folder, "export"))} ms`);
 } finally {
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }

@@ -47,6 +47,6 @@ try {
   }
   console.log(`upload ${range(ours)} ms, by hand ${range(byHand)} ms: ${fixed(median(ours) / median(byHand), 2)}×`);
 } finally {
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }

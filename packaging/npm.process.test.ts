@@ -88,7 +88,7 @@ describe("the npm package", () => {
       expect(await (await fetch(deployed.stdout.trim().split("\n").at(-1) ?? "")).text()).toContain("Hello from");
       const bundle = aether("cloud", "bundle", join(folder, "bundle.tar.gz"), "-o", "json");
       expect(bundle, bundle.stderr).toMatchObject(done);
-      expect(aether("cluster", "destroy", "--yes")).toMatchObject(done);
+      expect(aether("cluster", "destroy", "--yes", "--volumes")).toMatchObject(done);
     } finally {
       await operator.dispose();
     }

@@ -18,6 +18,7 @@ const exceptions: Readonly<Record<string, RegExp>> = {
   "a snapshot or a backup": /^(?:\w+ (?:snapshot remove|revert) snapshot|volume (?:restore|backup show) --backup)$/,
   "a grant holds a name, which no application need have yet": /^app access \w+ name$/,
   "a name of any kind, which the member resolves": /^why thing$/,
+  "a volume of a cluster that need not be the current one": /^cluster destroy --confirm-volume$/,
   "a number": /^tenant set --instances$/,
   "a node": /^(?:volume choose node)$/,
 };

@@ -29,7 +29,7 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
   afterAll(async () => {
     // Workloads would outlive their killed agents.
     if (page === "guides/workloads/workloads.md" || page === "start/getting-started.md")
-      await opened?.run("aether cluster destroy --yes");
+      await opened?.run("aether cluster destroy --yes --volumes");
     await opened?.dispose();
   }, 120_000);
 

@@ -13,7 +13,7 @@ it("the README's first screen, and the tour after it, work as they are written",
   // With a home of its own, root installs no service.
   const home = 'export AETHER_HOME="$HOME/.aether"';
   onTestFinished(async () => {
-    await shell.run(`${home}; aether agent leave --force; aether cluster destroy --yes`);
+    await shell.run(`${home}; aether agent leave --force; aether cluster destroy --yes --volumes`);
     await shell.dispose();
   }, 60_000);
   const type = async (lines: string): Promise<readonly string[]> => {

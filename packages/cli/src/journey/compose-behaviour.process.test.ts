@@ -92,7 +92,7 @@ async function expectRulesAfterFlush(machine: ProbeMachine): Promise<void> {
 async function expectNoRulesAfterDestroy(machine: ProbeMachine): Promise<void> {
   expect(await machine.run("nft list chains")).toMatch(/netavark/i);
   expect(await machine.run("ps -e -o args")).toContain(dnsProxyFlag);
-  await machine.rented.aether("cluster destroy --yes");
+  await machine.rented.aether("cluster destroy --yes --volumes");
   expect(await machine.run("podman ps --all; nft list chains | grep -i netavark || true")).not.toMatch(/netavark|aether/i);
   expect(await machine.run("ps -e -o args")).not.toContain(dnsProxyFlag);
 }

@@ -156,6 +156,6 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
   });
 
   it("says at its end where the rebuild has put the cluster secret", async () => {
-    expect(await aether("cluster destroy production --yes")).toContain("the cluster secret is kept in");
+    expect(await aether("cluster destroy production --yes --volumes")).toContain("the cluster secret is kept in");
   });
 });

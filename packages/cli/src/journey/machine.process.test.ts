@@ -76,7 +76,7 @@ describe.skipIf(!canRunGuests || !has("swtpm") || !has("restic"))(
     }
 
     async function destroyCluster(): Promise<void> {
-      await operator.run("cluster", "destroy", "--yes");
+      await operator.run("cluster", "destroy", "--yes", "--volumes");
       await operator.dispose();
     }
 

@@ -148,7 +148,7 @@ function enforced(): void {
   step("destroy leaves no namespace, interface, route or rule", async () => {
     await visitor.leave();
     expect(await rented.lab.on("beta", networkTracesScript)).toContain("aether0");
-    await rented.aether("cluster destroy --yes");
+    await rented.aether("cluster destroy --yes --volumes");
     expect(await onMembers(networkTracesScript)).toEqual(["", "", ""]);
   });
 }

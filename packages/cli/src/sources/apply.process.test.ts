@@ -26,7 +26,7 @@ const small = 'cpu = 0.1\nmemory = "64MiB"\n';
 
 beforeAll(() => aether(`cluster bootstrap ${operator.file}`), 300_000);
 afterAll(async () => {
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }, 200_000);
 
@@ -130,7 +130,7 @@ describe("data at stake", { timeout: 400_000 }, () => {
   /** Once the node has measured the volume, its usage stands before its size. */
   const leftUnused = (id: string) => new RegExp(`volume ${id} is left unused, with its data \\(.*8 MiB on n1, no backup\\)`);
 
-  it("a renamed volume waits for a consent that names it, and the restore that takes that back warns", async () => {
+  it("a renamed volume waits for a consent that names it, and so does the restore that takes that back", async () => {
     await aether(`run ${workload("data")}`);
     const { commit } = await operator.json<{ commit: string }>("backup", "create");
     const renamed = workload("pgdata");
@@ -140,7 +140,8 @@ describe("data at stake", { timeout: 400_000 }, () => {
     await aether(`run ${renamed} --confirm-volume db.0.data`);
     await expectWriter("db", "pgdata\n");
     const restore = `backup restore ${commit} --only workload/db --yes`;
-    expect(await aether(restore)).toMatch(new RegExp(`warning: ${leftUnused("db.0.pgdata").source}`));
+    expect(await aether(restore, exit.rejected)).toMatch(leftUnused("db.0.pgdata"));
+    await aether(`${restore} --confirm-volume db.0.pgdata`);
     await expectWriter("db", "data\n");
     await aether("volume remove db.0.pgdata --yes");
   });

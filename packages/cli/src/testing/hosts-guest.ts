@@ -39,7 +39,7 @@ async function exercise(operator: Operator, guest: Guest): Promise<void> {
   await cutPower();
   await aether("cluster", "upgrade", "--yes", "--to", (await makeTestBundle(operator.folder, next, { withNode: true })).file);
   assert.deepEqual(await cutPower(), [next, next, next]);
-  await aether("cluster", "destroy", "--yes");
+  await aether("cluster", "destroy", "--yes", "--volumes");
   assert.equal(await guest.run("find /etc /opt /var/lib -name '*aether*'; grep aether /etc/passwd || true"), "");
 }
 

@@ -36,7 +36,7 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
   // With no member to ask, three machines more than members are over the ceiling unless the journal counts them.
   expect(await there.run("cluster", "stop")).toMatchObject({ code: 0 });
   await recoverElsewhere([...room.machines.values()].find(({ name }) => name.endsWith("n1"))?.root ?? "", there.env);
-  expect(await there.run("cluster", "destroy", "--yes")).toMatchObject({ code: 0 });
+  expect(await there.run("cluster", "destroy", "--yes", "--volumes")).toMatchObject({ code: 0 });
   expect([vendor.living(), vendor.violations()]).toEqual([[], []]);
 });
 
@@ -57,5 +57,5 @@ async function recoverElsewhere(root: string, env: Readonly<Record<string, strin
   expect(await notes("cluster scale --agents 2")).toContain("are not deleted: a3\n");
   expect(await notes("cluster destroy --dry-run")).toContain("are not deleted: a1, a2, a3\n");
   await notes("cluster stop");
-  expect(await notes("cluster destroy --yes")).toContain("are not deleted; see: aether cloud orphans");
+  expect(await notes("cluster destroy --yes --volumes")).toContain("are not deleted; see: aether cloud orphans");
 }

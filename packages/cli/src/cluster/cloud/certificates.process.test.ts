@@ -89,6 +89,8 @@ it("a route gets the cloud's certificate, keeps its guards, and leaves nothing b
 
   // The operator has made one of the two the listener's default, which Aether must neither remove nor stumble over.
   listener.defaultCertificate = ordered;
-  expect(await aether("cluster destroy --yes")).toMatch(/shop\.example\.com stays at aws: it is the default certificate/);
+  expect(await aether("cluster destroy --yes --volumes")).toMatch(
+    /shop\.example\.com stays at aws: it is the default certificate/,
+  );
   expect([[...fake.acm.certificates.keys()], there.vendor.living(), fake.violations]).toEqual([[ordered], [], []]);
 });

@@ -219,10 +219,10 @@ describe("cluster destroy in a cloud", () => {
     const recovered = await there.run("cluster", "recover", "--from-member", "n1", "--yes", "--context", "prod");
     expect(recovered).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("is being made") });
     writeFileSync(join(there.operator.clusterFolder, "bootstrap.json"), '{"format":1,');
-    const blind = await there.run("cluster", "destroy", "prod", "--yes");
+    const blind = await there.run("cluster", "destroy", "prod", "--yes", "--volumes");
     expect(blind).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--config FILE") });
     expect(there.vendor.living()).toHaveLength(3);
-    const ended = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes");
+    const ended = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes", "--volumes");
     expect(ended.code, ended.stderr).toBe(exit.done);
     expect(there.vendor.living()).toEqual([]);
   });
@@ -241,7 +241,7 @@ describe("cluster destroy in a cloud", () => {
     // Three machines and the firewall.
     const deletes = 4;
     while (signals.length < deletes + 2 && signals.at(-1) !== null) {
-      doomed = there.begin("cluster", "destroy", "prod", "--yes");
+      doomed = there.begin("cluster", "destroy", "prod", "--yes", "--volumes");
       const ended = await doomed.ended;
       signals.push(ended.signal);
       if (ended.signal === null) expect(ended.code, ended.stderr).toBe(exit.done);
@@ -259,9 +259,9 @@ describe("cluster destroy in a cloud", () => {
     there.vendor.fake.servers.clear();
     there.vendor.fake.project.firewalls.length = 0;
     there.vendor.fake.project.networks.length = 0;
-    const refused = await there.run("cluster", "destroy", "prod", "--yes");
+    const refused = await there.run("cluster", "destroy", "prod", "--yes", "--volumes");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--at-most 0") });
-    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "0"), exit.done);
+    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--volumes", "--at-most", "0"), exit.done);
   });
 
   it("refuses to delete more than the cluster can have, until a person has looked", async () => {
@@ -271,10 +271,10 @@ describe("cluster destroy in a cloud", () => {
     const journal = there.operator.journal();
     const one = { ...journal, identity: { ...journal.identity, nodes: journal.identity?.nodes.slice(0, 1) } };
     writeFileSync(join(there.operator.clusterFolder, "bootstrap.json"), JSON.stringify(one));
-    const refused = await there.run("cluster", "destroy", "prod", "--yes");
+    const refused = await there.run("cluster", "destroy", "prod", "--yes", "--volumes");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--at-most") });
     expect(there.vendor.living()).toHaveLength(5);
-    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "5"), exit.done);
+    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--volumes", "--at-most", "5"), exit.done);
     expect(there.vendor.living()).toEqual([]);
   });
 });
@@ -352,7 +352,7 @@ describe("cloud check", () => {
     expect(plan).toMatchObject({ unasked: null });
     expect(new Set(plan.machines.map(({ machine }) => machine.zone)).size).toBe(2);
     expect(await there.json("cloud", "orphans", "--config", there.operator.file)).toEqual({ orphans: [], resources: [] });
-    const none = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes");
+    const none = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes", "--volumes");
     expect(none.code, none.stderr).toBe(exit.done);
   });
 

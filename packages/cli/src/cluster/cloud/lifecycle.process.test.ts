@@ -93,7 +93,7 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
           expect(vendor.living()).toHaveLength(4);
         }
 
-        const gone = await there.run("cluster", "destroy", "--yes");
+        const gone = await there.run("cluster", "destroy", "--yes", "--volumes");
         expect(gone.code, gone.stderr).toBe(0);
         expect(vendor.living()).toEqual([]);
         expect(vendor.targets?.() ?? 0).toBe(0);

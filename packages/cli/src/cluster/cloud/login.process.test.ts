@@ -104,7 +104,7 @@ describe("on bare machines", { timeout: 180_000 }, () => {
 
   step("destroy keeps the secret that the backups need", async () => {
     const secret = readFileSync(secretFile, "utf8");
-    const kept = await stage.json<{ secretFile: string }>("cluster", "destroy", "--yes");
+    const kept = await stage.json<{ secretFile: string }>("cluster", "destroy", "--yes", "--volumes");
     expect([existsSync(secretFile), readFileSync(kept.secretFile, "utf8")]).toEqual([false, secret]);
   });
 });

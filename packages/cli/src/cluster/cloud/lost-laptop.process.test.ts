@@ -72,6 +72,6 @@ it("other computers replace and add nodes, and recover, upgrade and destroy the 
   const { members } = await stage.json<ClusterView>("cluster", "status");
   expect.soft(members.map(({ version }) => version)).toEqual(["99.0.0", "99.0.0", "99.0.0"]);
 
-  await aether("cluster destroy --yes");
+  await aether("cluster destroy --yes --volumes");
   expect(stage.vendor.living()).toEqual([]);
 });

@@ -10,7 +10,6 @@ import { forgetCluster } from "../../base/context/contexts.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import { keepSecretForBackups } from "../../base/pki/outliving-secret.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { confirmByName } from "../../base/terminal/confirm.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -23,7 +22,7 @@ import { countDoomedAgents } from "./destroy-agents.ts";
 import { closeAudit } from "./destroy-audit.ts";
 import { doomedBalancers } from "./destroy-balancers.ts";
 import { doomedChanges } from "./destroy-lost-changes.ts";
-import { doomedWork } from "./destroy-lost-work.ts";
+import { confirmDestruction, findDoomedVolumes, formatDoomedVolumes, showDoomedVolumes } from "../provision/doomed-volumes.ts";
 import { createdResourcesIn } from "@aether/core/internal/config/created-resources";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import { resourceText } from "../cloud/resource-text.ts";
@@ -43,8 +42,6 @@ export const run: Run = async (call, shell) => {
   const journal = await readJournalUnlessDamaged(journalFile);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
-  // What the question will say of the workloads that are lost.
-  const work = call.switched("yes") || call.switched("dry-run") ? "" : await doomedWork(shell.home, name);
   if ((journal?.settings.backup?.remote ?? journal?.settings.backup?.path) != null)
     shell.err(await doomedChanges(shell.home, name));
   // Once the journal has the cluster's identity, hosts may have been installed by its settings. Before that the cluster file is newer.
@@ -58,7 +55,6 @@ export const run: Run = async (call, shell) => {
       settings: hosts,
       journal,
       backups,
-      work,
       closeAudit: () => closeAudit(shell, name, journal),
     });
   }
@@ -67,7 +63,7 @@ export const run: Run = async (call, shell) => {
   if (settings !== null) {
     const nodes = journal?.identity?.nodes.length ?? plan?.size ?? 0;
     const clusterId = journalOwnerId(journal);
-    const ours: Ours = { folder, journal, isHere: journalText !== null, work };
+    const ours: Ours = { folder, journal, isHere: journalText !== null };
     const entranceBalancers = await doomedBalancers(shell.home, name);
     return destroyInCloud(
       call,
@@ -97,7 +93,7 @@ export const run: Run = async (call, shell) => {
       "if it is in a cloud, give its file: --config FILE; else remove its folder by hand",
     );
   }
-  return destroyLocal(call, shell, name, { folder, journal, isHere: true, work });
+  return destroyLocal(call, shell, name, { folder, journal, isHere: true });
 };
 
 /** What this computer has of the cluster. */
@@ -106,29 +102,25 @@ interface Ours {
   readonly journal: Journal | null;
   /** Whether this computer has a journal of it, even a damaged one. */
   readonly isHere: boolean;
-  /** Text about the workloads that are lost, appended to the confirmation question. */
-  readonly work: string;
 }
 
 /** A damaged journal of a cluster in a cloud must not be taken for a local one's: its machines would go on costing money. */
 const hasNoLocalInstances = async (name: string, folder: ClusterFolder): Promise<boolean> =>
   (await provider(localProvider(name, folder).compute.list(clusterLabels(name)))).length === 0;
 
-async function destroyLocal(call: Invocation, shell: Shell, name: string, { folder, journal, work }: Ours): Promise<number> {
+async function destroyLocal(call: Invocation, shell: Shell, name: string, { folder, journal }: Ours): Promise<number> {
   const there = await provider(localProvider(name, folder).compute.list(clusterLabels(name)));
   const agents = await provider(localAgentProvider(name, folder).compute.list(clusterLabels(name)));
   const names = [...new Set([...there, ...agents].map((instance) => instance.name))];
+  const erased = { instanceCount: names.length, erasedPath: `${folder.root}/`, erasesShared: true } as const;
+  const volumes = await findDoomedVolumes(shell.home, { name, journal, ...erased });
   if (call.switched("dry-run")) {
-    printResult(
-      call,
-      shell,
-      { name, dryRun: true, instances: names },
-      `would end ${names.join(", ") || "no instance"} of ${name}`,
-    );
+    const text = `${formatDoomedVolumes(volumes)}would end ${names.join(", ") || "no instance"} of ${name}`;
+    printResult(call, shell, { name, dryRun: true, instances: names, ...showDoomedVolumes(volumes) }, text);
     return exit.done;
   }
   const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data and the cluster's keys`;
-  await confirmByName(shell, what + work, name, call.switched("yes"));
+  await confirmDestruction(call, shell, { name, what, volumes });
   await closeAudit(shell, name, journal);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
@@ -149,7 +141,7 @@ async function destroyInCloud(
   call: Invocation,
   shell: Shell,
   doomed: Doomed,
-  { folder, journal, isHere, work }: Ours,
+  { folder, journal, isHere }: Ours,
 ): Promise<number> {
   const { balancersOf, destroyCloud, planDestruction } = await import("../cloud/cloud-destroy.ts");
   const { name } = doomed;
@@ -160,14 +152,16 @@ async function destroyInCloud(
   // A resource with the cluster's labels proves that these are the credentials of its account.
   const isAccountProven = names.length + resources.length > 0;
   if (!isAccountProven && call.integer("at-most") === undefined) refuseUnseen(journal, doomed.settings.provider);
+  const volumes = await findDoomedVolumes(shell.home, { name, journal, instanceCount: names.length, erasedPath: "/" });
   if (call.switched("dry-run")) {
-    const shown = { name, provider: doomed.settings.provider, dryRun: true, ...shownDoom(doom) };
-    printResult(call, shell, shown, doomText(name, doomed.settings.provider, doom, balancersOf(doomed)));
+    const shown = { name, provider: doomed.settings.provider, dryRun: true, ...shownDoom(doom), ...showDoomedVolumes(volumes) };
+    const text = doomText(name, doomed.settings.provider, doom, balancersOf(doomed));
+    printResult(call, shell, shown, formatDoomedVolumes(volumes) + text);
     return exit.done;
   }
   const instances = counted(names.length, "instance");
   const what = `this deletes ${instances} of cluster ${name} at ${doomed.settings.provider}${besides}, with all data and keys`;
-  await confirmByName(shell, what + work, name, call.switched("yes"));
+  await confirmDestruction(call, shell, { name, what, volumes });
   await closeAudit(shell, name, journal);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);

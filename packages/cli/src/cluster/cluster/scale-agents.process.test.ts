@@ -98,7 +98,7 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
   it("end with the cluster, which tells of a box that joined by hand", async () => {
     const { token } = await operator.json<{ token: string }>("agent", "token", "create");
     await joinTestAgent(operator.instances()[0]?.address ?? "", token, "box", makeKey());
-    expect(await aether("cluster destroy --yes")).toContain("1 agent that joined by hand will keep running");
+    expect(await aether("cluster destroy --yes --volumes")).toContain("1 agent that joined by hand will keep running");
     expect([...everStarted.values()].filter(isAlive)).toEqual([]);
   });
 

@@ -91,11 +91,21 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     await expect.poll(() => taskOn("n1").pid, patiently).toBeGreaterThan(0);
   });
 
-  it("leave nothing when it is destroyed", async () => {
+  it("keep a script from destroying it while no member can list their volumes", async () => {
+    await aether("cluster", "stop");
+    const refused = await operator.run("cluster", "destroy", "local", "--yes");
+    expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/cannot be listed.*--volumes/s) });
+    await aether("cluster", "start");
+    await expect.poll(() => taskOn("n1").pid, patiently).toBeGreaterThan(0);
+  });
+
+  it("leave nothing when it is destroyed, with consent for each volume without a backup", async () => {
     const { remains } = taskOn("n1");
-    const question = async () => (await operator.run("cluster", "destroy", "local")).stderr;
-    await expect.poll(question, patiently).toContain("(workloads: idle; volumes: idle.a1.data, idle.n1.data)");
-    await aether("cluster", "destroy", "local", "--yes");
+    const destroy = ["cluster", "destroy", "local"];
+    expect(await aether(...destroy, "--dry-run")).toMatch(/volume idle\.n1\.data is deleted \(.*8 MiB on n1, no backup\)/);
+    const refused = await operator.run(...destroy, "--yes", "--confirm-volume", "idle.a1.data");
+    expect(refused).toMatchObject({ code: 4, stderr: expect.stringContaining("--confirm-volume idle.n1.data\n") });
+    await aether(...destroy, "--yes", "--confirm-volume", "idle.a1.data,idle.n1.data");
     expect(remains()).toEqual([]);
   });
 });

@@ -77,7 +77,7 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
   }, 180_000);
   afterAll(async () => {
     await Promise.all([...daemons.keys()].map(kill));
-    await admin.run("cluster", "destroy", "--yes");
+    await admin.run("cluster", "destroy", "--yes", "--volumes");
     await admin.dispose();
   }, 120_000);
 

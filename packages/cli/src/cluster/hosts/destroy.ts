@@ -15,12 +15,12 @@ import { forgetCluster } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { keepSecretForBackups } from "../../base/pki/outliving-secret.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
+import { confirmDestruction, findDoomedVolumes, formatDoomedVolumes, showDoomedVolumes } from "../provision/doomed-volumes.ts";
 import { installedOf } from "./list.ts";
 
 /** The cluster that is to be destroyed. */
@@ -28,8 +28,6 @@ export interface Doomed {
   readonly name: string;
   readonly settings: HostsSettings;
   readonly journal: Journal | null;
-  /** Text about its workloads and volumes, appended to the confirmation question. */
-  readonly work?: string;
   /** Runs after the confirmation, while the members still do. */
   readonly closeAudit?: () => Promise<void>;
   /** Given the hosts that are cleaned, returns the backups that remain, and a text that tells the user of them. */
@@ -51,6 +49,12 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
   const recorded = await readIfThere(folder.installations);
   const { found, unreached } = await scanHosts(hosts, doomed, call.text("config") !== undefined);
   const uncleaned = unreached.map(({ host }) => host);
+  const volumes = await findDoomedVolumes(shell.home, {
+    name,
+    journal,
+    instanceCount: found.length,
+    erasedPath: "/var/lib/aether",
+  });
   if (call.switched("dry-run")) {
     const instances = await sideBySide(found, async (one) => ({
       name: nodeOf(one),
@@ -64,19 +68,18 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
     printResult(
       call,
       shell,
-      { name, provider: "hosts", dryRun: true, instances, uncleaned },
-      lines.join("\n") || `${name} is on no host`,
+      { name, provider: "hosts", dryRun: true, instances, uncleaned, ...showDoomedVolumes(volumes) },
+      formatDoomedVolumes(volumes) + (lines.join("\n") || `${name} is on no host`),
     );
     return exit.done;
   }
   refuseUnreached(unreached.filter(({ host, mayStay }) => !mayStay && !lost.includes(host)));
   const places = found.map(({ host }) => host).join(", ") || "no host";
-  await confirmByName(
-    shell,
-    `this removes cluster ${name} from ${places}, with all data and keys${doomed.work ?? ""}`,
+  await confirmDestruction(call, shell, {
     name,
-    call.switched("yes"),
-  );
+    what: `this removes cluster ${name} from ${places}, with all data and keys`,
+    volumes,
+  });
   await doomed.closeAudit?.();
   const kept = await keepSecretForBackups(shell, folder);
   await withClusterLock(folder, "cluster destroy", async () => {

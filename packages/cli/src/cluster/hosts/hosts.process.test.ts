@@ -110,7 +110,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       rmSync(operator.home, { recursive: true });
       expect(await aether("cluster destroy --config FILE --dry-run")).toMatch(/n2 from beta.lab:.*\/opt\/aether.*user aether/s);
       const [, command = ""] =
-        /not removed from delta; run there: (.*)/.exec(await aether("cluster destroy --config FILE --yes")) ?? [];
+        /not removed from delta; run there: (.*)/.exec(await aether("cluster destroy --config FILE --yes --volumes")) ?? [];
       await lab.on("delta", command);
       expect(await Promise.all(["alpha", "beta", "delta"].map(traces))).toEqual(["", "", ""]);
     });
@@ -250,9 +250,11 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
 
     it("destroys nothing while a host is silent", async () => {
       await lab.powerOff("gamma");
-      expect(await aether("cluster destroy --yes", exit.notReady)).toContain("--lost gamma");
+      expect(await aether("cluster destroy --yes --volumes", exit.notReady)).toContain("--lost gamma");
       expect(await traces("alpha")).toContain("/var/lib/aether");
-      expect(await aether("cluster destroy --yes --lost gamma")).toMatch(/not removed from gamma.*\/srv\/backups on alpha/s);
+      expect(await aether("cluster destroy --yes --volumes --lost gamma")).toMatch(
+        /not removed from gamma.*\/srv\/backups on alpha/s,
+      );
       expect([await traces("alpha"), await traces("delta")]).toEqual(["", ""]);
     });
   });

@@ -99,7 +99,7 @@ describe.skipIf(labObstacle() !== null)("a cluster whose laptop is lost", { time
     await attachByLogin(colleague, "root@alpha");
     for (const host of ["beta", "delta"]) await rented.lab.powerOn(host);
     expect.soft(await colleague.aether("cluster host list")).toMatch(/n1 +active.*abandoned.*abandoned/s);
-    await rescuer.aether("cluster destroy --yes");
+    await rescuer.aether("cluster destroy --yes --volumes");
     for (const host of ["alpha", "beta", "gamma", "delta"]) expect(await rented.lab.on(host, "ls /etc")).not.toContain("aether");
   });
 });

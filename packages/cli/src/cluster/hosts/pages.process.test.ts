@@ -99,7 +99,7 @@ describe.skipIf(obstacle !== null)(
         for (const line of lines.split("\n")) await type(line.replace(" --lost n2", ""));
         await type("git --git-dir rescued.git grep newest HEAD");
       } finally {
-        await shell.run(`AETHER_HOME=$PWD/rescue '${lab.bin}/aether' cluster destroy --yes`);
+        await shell.run(`AETHER_HOME=$PWD/rescue '${lab.bin}/aether' cluster destroy --yes --volumes`);
       }
     });
 

@@ -50,7 +50,7 @@ it.skipIf(labObstacle() !== null)(
 
     await aether("cluster host clean beta --confirm-volume notes.0.data,notes.1.data,notes.2.data");
     expect(await aether("cluster scale --members 2")).toContain("added n4");
-    await aether("cluster destroy --yes");
+    await aether("cluster destroy --yes --volumes");
     for (const host of hosts) expect(await lab.on(host, "ls /etc")).not.toContain("aether");
   },
 );

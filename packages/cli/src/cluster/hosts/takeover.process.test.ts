@@ -36,7 +36,7 @@ it.skipIf(labObstacle() !== null)(
     expect.soft(await colleague.aether("cluster export")).toContain('login = "admin@192.0.2.12"');
     await colleague.aether("cluster scale --agents 2 --host admin@192.0.2.13");
     expect.soft(await colleague.aether("cluster host list")).toMatch(/12 +a1 +active.*13 +a2 +active/s);
-    await colleague.aether("cluster destroy --yes");
+    await colleague.aether("cluster destroy --yes --volumes");
     for (const host of hosts) expect(await lab.on(host, "ls /etc")).not.toContain("aether");
   },
 );

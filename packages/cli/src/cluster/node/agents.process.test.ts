@@ -193,7 +193,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     const copy = join(operator.folder, "copy.git");
     cpSync(join(operator.clusterFolder, "nodes/n2/data/backup.git"), copy, { recursive: true });
     await killBox("web");
-    await says("cluster destroy roster --yes");
+    await says("cluster destroy roster --yes --volumes");
     writeFileSync(operator.file, toml(1));
     const told = await says(`cluster bootstrap --config ${operator.file} --from-backup ${copy}@${commit}`);
     for (const name of ["web", "db"]) startBox(name, /agent join '(\S+)'/.exec(told)?.[1]);

@@ -129,7 +129,7 @@ it("says which machines are deleted, and is rebuilt from the download", long, as
     expect(await aether(line, exit.notReady)).toMatch(
       /deleted the machines of n6, n7.*aether cluster recover --from-member n4\n/s,
     );
-  const [secret] = /cluster_secret = .*/.exec(await aether("cluster destroy --yes")) ?? expect.unreachable();
+  const [secret] = /cluster_secret = .*/.exec(await aether("cluster destroy --yes --volumes")) ?? expect.unreachable();
   const file = readFileSync(stage.operator.file, "utf8").replace(/^\[security\]$/m, "");
   write("cluster.toml", `${file}\n[security]\n${secret}\n`);
   expect(stage.vendor.living()).toEqual([]);

@@ -337,7 +337,7 @@ describe("a disk that was brought from another computer", () => {
     expect(readdirSync(disk)).not.toContain("recovered.json");
     expect((await lastOf(disk, outcome.oldId, 2)).last).toBe(outcome.upTo);
     expectExit(await here.run("audit", "verify"), exit.done);
-    expectExit(await here.run("cluster", "destroy", "--yes"), exit.done);
+    expectExit(await here.run("cluster", "destroy", "--yes", "--volumes"), exit.done);
   });
 });
 

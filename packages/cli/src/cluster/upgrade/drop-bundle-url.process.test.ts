@@ -51,7 +51,7 @@ it(
     expect.soft((await run("cluster", "apply", operator.file, "--dry-run")).stdout).toContain("has all that");
     expect.soft((await run("cloud", "orphans")).stdout).toContain("no orphans");
     expect(stage.vendor.living()).toHaveLength(2);
-    expectExit(await run("cluster", "destroy", "--yes"), 0);
+    expectExit(await run("cluster", "destroy", "--yes", "--volumes"), 0);
     expect(stage.vendor.living()).toEqual([]);
   },
 );

@@ -16,7 +16,7 @@ async function typed(line: string, exitCode = 0): Promise<readonly string[]> {
 const says = async (line: string, exitCode = 0): Promise<string> => (await typed(line, exitCode)).join("\n");
 
 afterAll(async () => {
-  await shell.run("test -s traffic.txt || kill $(cat traffic.pid); aether cluster destroy --yes");
+  await shell.run("test -s traffic.txt || kill $(cat traffic.pid); aether cluster destroy --yes --volumes");
   await shell.dispose();
 }, 120_000);
 

@@ -38,7 +38,7 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
   writeFileSync(operator.node, `#!/bin/sh\nexec ${user.join(" ")} '${process.execPath}' "$@"\n`, { mode: 0o755 });
   chmodSync(operator.folder, 0o777);
   afterAll(async () => {
-    await operator.run("cluster", "destroy", "--yes");
+    await operator.run("cluster", "destroy", "--yes", "--volumes");
     await operator.dispose();
   }, 120_000);
 
@@ -124,7 +124,7 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
     const [host = "", port] = seen().address?.split(":") ?? [];
     const connects = () => fetch(`http://${host}:${port}`).then(Boolean, ({ cause }: Error) => (cause as { code: string }).code);
     expect(await connects()).toBe(true);
-    await aether("cluster destroy --yes");
+    await aether("cluster destroy --yes --volumes");
     expect([await connects(), existsSync(operator.clusterFolder)]).toEqual(["ECONNREFUSED", false]);
   });
 });

@@ -18,6 +18,6 @@ it("cluster destroy empties the entrances' load balancer before it deletes a mac
   await aether(`entrance open a1 ${listens} --load-balancer front`);
   await expect.poll(() => front.targets.length, { timeout: 30_000 }).toBe(1);
   expect(await aether("cluster destroy --dry-run")).toContain("places in load balancer front, which stays");
-  expect(await aether("cluster destroy --yes")).toMatch(/taking the nodes out of front.*deleting the instances/s);
+  expect(await aether("cluster destroy --yes --volumes")).toMatch(/taking the nodes out of front.*deleting the instances/s);
   expect([front.targets, there.vendor.violations()]).toEqual([[], []]);
 });

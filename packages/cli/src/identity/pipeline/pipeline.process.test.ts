@@ -117,7 +117,7 @@ it("a rule is suspended with its author, is resumed, and admits the same jobs to
   onTestFinished(() => rebuilt.dispose());
   Object.assign(rebuilt.env, operator.env);
   await aether(`backup download ${rebuilt.folder}/copy.git`);
-  await aether(`cluster destroy ${operator.cluster} --yes`);
+  await aether(`cluster destroy ${operator.cluster} --yes --volumes`);
   const { stdout } = await rebuilt.succeed(
     "cluster",
     "bootstrap",

@@ -60,7 +60,7 @@ export async function downloadBackups(operator: Operator): Promise<string> {
 
 /** Returns the line for the new cluster's file that the command prints. */
 export async function destroyAndKeepSecret(operator: Operator, ...flags: readonly string[]): Promise<string> {
-  const { stderr } = await operator.succeed("cluster", "destroy", operator.cluster, "--yes", ...flags);
+  const { stderr } = await operator.succeed("cluster", "destroy", operator.cluster, "--yes", "--volumes", ...flags);
   return /cluster_secret = ".*"/.exec(stderr)?.[0] ?? expect.unreachable(stderr);
 }
 

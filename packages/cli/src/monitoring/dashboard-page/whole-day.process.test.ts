@@ -64,7 +64,7 @@ for (const [name, path, open] of browsers)
 
     afterAll(async () => {
       await browser?.close();
-      await journey?.operator.run("cluster", "destroy", "--yes");
+      await journey?.operator.run("cluster", "destroy", "--yes", "--volumes");
       await journey?.operator.dispose();
     }, 300_000);
 

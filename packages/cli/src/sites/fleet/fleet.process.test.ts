@@ -207,14 +207,14 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     mkdirSync(path("audit"));
     await atShop(`cluster audit sink set archive ${path("audit")}`);
     const { index } = await shop.json<{ index: number }>("setting", "set", "last", "1");
-    const ca = /--ca (\S+)/.exec(await atShop("cluster destroy shop-1 --yes"))?.[1];
+    const ca = /--ca (\S+)/.exec(await atShop("cluster destroy shop-1 --yes --volumes"))?.[1];
     await atShop(`cluster audit verify ${path("audit")} --ca ${ca} --to-index ${index}`);
   });
 
   it("keeps the CA also of a cluster whose members cannot say whether it has sinks", async () => {
     const ca = readFileSync(join(hub.home, "clusters/central/pki/ca.pem"), "utf8");
     await atHub("cluster stop");
-    await atHub("cluster destroy central --yes");
+    await atHub("cluster destroy central --yes --volumes");
     const folder = join(hub.home, "audit");
     expect(readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"))).toEqual([ca]);
   });

@@ -50,7 +50,7 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
   beforeAll(() => aether(`cluster bootstrap ${operator.file}`), 300_000);
   afterAll(async () => {
     await server.close();
-    await operator.run("cluster", "destroy", "--yes");
+    await operator.run("cluster", "destroy", "--yes", "--volumes");
     await operator.dispose();
   }, 200_000);
 

@@ -58,7 +58,7 @@ describe.skipIf(!canRunGuests)("a machine on two nodes", { timeout: 600_000 }, (
   }, 900_000);
 
   afterAll(async () => {
-    await operator?.run("cluster", "destroy", "--yes");
+    await operator?.run("cluster", "destroy", "--yes", "--volumes");
     await operator?.dispose();
   }, 300_000);
 

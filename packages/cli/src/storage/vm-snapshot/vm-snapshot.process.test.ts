@@ -110,7 +110,7 @@ describe.skipIf(!canRunGuests || !has("swtpm"))("a machine with three disks and 
 
   afterAll(async () => {
     rmSync(join(bin, "gate"), { force: true });
-    await operator?.run("cluster", "destroy", "--yes");
+    await operator?.run("cluster", "destroy", "--yes", "--volumes");
     await operator?.dispose();
   }, 300_000);
 

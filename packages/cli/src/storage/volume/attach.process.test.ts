@@ -48,7 +48,7 @@ disk=/dev/$(echo $found | cut -d/ -f4); echo 3 >/proc/sys/vm/drop_caches; ${scri
     for (const name of ["one", "two"]) await untilBooted(name);
   }, 900_000);
   afterAll(async () => {
-    await operator.run("cluster", "destroy", "--yes");
+    await operator.run("cluster", "destroy", "--yes", "--volumes");
     await operator.dispose();
   }, 200_000);
 

@@ -63,7 +63,7 @@ volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { na
   afterAll(async () => {
     viewing?.process.kill();
     await browser?.close();
-    await operator?.run("cluster", "destroy", "--yes");
+    await operator?.run("cluster", "destroy", "--yes", "--volumes");
     await operator?.dispose();
   }, 300_000);
 

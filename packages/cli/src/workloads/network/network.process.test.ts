@@ -27,7 +27,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("bridged machines", { timeout: 500
   }, 400_000);
 
   afterAll(async () => {
-    await operator.run("cluster", "destroy", "--yes");
+    await operator.run("cluster", "destroy", "--yes", "--volumes");
     await operator.dispose();
     lan.close();
   }, 120_000);

@@ -31,7 +31,7 @@ function write(name: string, text: string): string {
 
 beforeAll(() => admin(`cluster bootstrap --config ${operator.file}`), 200_000);
 afterAll(async () => {
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }, 120_000);
 

@@ -30,7 +30,7 @@ it(
   { timeout: 240_000 },
   async () => {
     const operator = new Operator("local", `${start.replace("size = 3", "size = 1")}\n[raft]\ntick_ms = 25\n`);
-    onTestFinished(() => operator.run("cluster", "destroy", "local", "--yes").then(() => operator.dispose()));
+    onTestFinished(() => operator.run("cluster", "destroy", "local", "--yes", "--volumes").then(() => operator.dispose()));
     const dataDir = join(operator.clusterFolder, "agents/n1/data");
     const starts = join(operator.folder, "starts");
     await operator.json("cluster", "bootstrap", "--config", operator.file);

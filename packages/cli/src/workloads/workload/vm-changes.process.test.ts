@@ -30,7 +30,7 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a machine on two nodes", { timeou
   }, 400_000);
 
   afterAll(async () => {
-    await operator.run("cluster", "destroy", "--yes");
+    await operator.run("cluster", "destroy", "--yes", "--volumes");
     await operator.dispose();
     lan.close();
   }, 120_000);

@@ -20,7 +20,7 @@ it.skipIf(!canRunGuests)(
     );
     operator.env["AETHER_VM_NETWORK"] = "isolated";
     onTestFinished(async () => {
-      await operator.run("cluster", "destroy", "--yes");
+      await operator.run("cluster", "destroy", "--yes", "--volumes");
       await operator.dispose();
     });
     const aether = async (...words: string[]): Promise<string> => {

@@ -35,7 +35,7 @@ async function killAgent(node: string | null): Promise<void> {
 
 beforeAll(() => aether(`cluster bootstrap --config ${operator.file}`), 200_000);
 afterAll(async () => {
-  await operator.run("cluster", "destroy", "--yes");
+  await operator.run("cluster", "destroy", "--yes", "--volumes");
   await operator.dispose();
 }, 120_000);
 

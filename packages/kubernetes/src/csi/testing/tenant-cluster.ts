@@ -48,7 +48,7 @@ export class TenantCluster {
     );
 
   async dispose(): Promise<void> {
-    await this.operator.run("cluster", "destroy", "--yes");
+    await this.operator.run("cluster", "destroy", "--yes", "--volumes");
     await this.operator.dispose();
   }
 }

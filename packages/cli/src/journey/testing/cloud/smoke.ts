@@ -94,7 +94,7 @@ async function destroy(account: Account): Promise<boolean> {
   const { aether, listBilled } = connectAccount(account);
   try {
     await eventually(10 * 60_000, 10_000, async () => {
-      await aether(["cluster", "destroy", "--config", "cluster.toml", "--yes"]);
+      await aether(["cluster", "destroy", "--config", "cluster.toml", "--yes", "--volumes"]);
       const left = await listBilled();
       if (left.length > 0) throw new Error(`the vendor still has ${left.join(", ")}`);
     });

@@ -143,7 +143,7 @@ async function rebuild(cluster: JourneyCluster): Promise<void> {
   await cluster.aether("backup download rescued");
   await cluster.deleteMachines(await cluster.listMembers());
 
-  const printed = await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes`);
+  const printed = await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes --volumes`);
   const secret = /cluster_secret = "(.+?)"/.exec(printed)?.[1];
   assert(secret, `destroy does not say where the cluster secret is:\n${printed}`);
   await cluster.init(rebuildProvider);
@@ -156,7 +156,7 @@ async function rebuild(cluster: JourneyCluster): Promise<void> {
 
 async function destroy(cluster: JourneyCluster): Promise<void> {
   await cluster.port.visitor.leave();
-  await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes`);
+  await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes --volumes`);
   assert.deepEqual(await cluster.port.listBilled(), []);
 }
 

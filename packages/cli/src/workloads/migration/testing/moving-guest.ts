@@ -152,7 +152,7 @@ export class MovingGuest {
   async dispose(): Promise<void> {
     this.#isWriting = false;
     this.signalMembers("SIGCONT");
-    await this.operator.run("cluster", "destroy", "--yes");
+    await this.operator.run("cluster", "destroy", "--yes", "--volumes");
     await this.operator.dispose();
     this.#lan.close();
   }

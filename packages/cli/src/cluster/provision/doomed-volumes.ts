@@ -1,0 +1,141 @@
+/**
+ * The volumes that `aether cluster destroy` deletes, and the consent to that. A volume needs consent unless it has a backup that outlives
+ * the cluster. If the members cannot list the volumes, any disk may hold the only copy of one, so only `--volumes` agrees.
+ */
+import { noStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import { formatConfirmFlag } from "@aether/core/internal/storage/consent/text";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { Api } from "../../base/context/api.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import { allItems, listRoute } from "../../base/context/list-items.ts";
+import type { Journal } from "../../base/home/journal.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export interface DoomedVolumes {
+  readonly stakes: Stakes;
+  /** False if no quorum has vouched for the list. */
+  readonly isComplete: boolean;
+  /** Folders with backups that are deleted too. Their backups do not count. */
+  readonly doomedRepositories: readonly string[];
+}
+
+export interface Destruction {
+  readonly name: string;
+  readonly journal: Journal | null;
+  /** The number of machines or installations that it deletes. */
+  readonly instanceCount: number;
+  /** The beginning of the path of each folder that it deletes on them. */
+  readonly erasedPath: string;
+  /** The shared volumes of a local cluster lie in its folder. */
+  readonly erasesShared?: true;
+}
+
+const timeoutMs = 5_000;
+const catalogsRoute = listRoute("volumeBackups", "list", "volumes", ({ volume }) => volume);
+const noVolumes: DoomedVolumes = { stakes: noStakes, isComplete: true, doomedRepositories: [] };
+const unknownVolumes: DoomedVolumes = { ...noVolumes, isComplete: false };
+
+export async function findDoomedVolumes(home: string, destruction: Destruction): Promise<DoomedVolumes> {
+  const { name, journal, instanceCount } = destruction;
+  // A cluster that was never formed has run nothing, and a destruction that was interrupted has had its consent.
+  if (instanceCount === 0 || journal?.formed === false || journal?.state === "destroying") return noVolumes;
+  const context = contextOfCluster(await readContexts(home), (cluster) => cluster.name === name);
+  if (context === undefined || context.endpoints.length === 0) return unknownVolumes;
+  let found = unknownVolumes;
+  try {
+    const connection = await connectContext(context);
+    try {
+      // One member's own list is better than none, if the quorum then fails to answer.
+      found = await readVolumes(connection.api, destruction, true);
+      found = await readVolumes(connection.api, destruction, false);
+    } finally {
+      connection.close();
+    }
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+  return found;
+}
+
+async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, stale: boolean): Promise<DoomedVolumes> {
+  const { items: volumes } = await allItems(api, volumesRoute, { stale, timeoutMs });
+  const doomed = volumes.filter(
+    ({ driver, deleting }) => !deleting && (!isShared(driver) || (driver === "shared" && erasesShared === true)),
+  );
+  const catalogs = doomed.length === 0 ? [] : (await allItems(api, catalogsRoute, { stale, timeoutMs })).items;
+  const erased = new Set(catalogs.flatMap(({ repository }) => (repository?.startsWith(erasedPath) === true ? repository : [])));
+  const lasting = new Map(catalogs.filter(({ repository }) => !erased.has(repository ?? "")).map((each) => [each.volume, each]));
+  return {
+    stakes: { volumes: doomed.map((volume) => toStake(volume, lasting.get(volume.id))), serving: [] },
+    isComplete: !stale,
+    doomedRepositories: [...erased],
+  };
+}
+
+function toStake({ id, fullName, node, sizeBytes, usedBytes }: VolumeShown, catalog: CatalogShown | undefined): VolumeAtStake {
+  const lastBackupAt = catalog?.backups.at(-1)?.at ?? null;
+  const hasNode = node !== "";
+  return {
+    volume: id,
+    ...(fullName !== undefined && { fullName }),
+    effect: "deleted",
+    needsConsent: hasNode && lastBackupAt === null,
+    node: hasNode ? node : null,
+    sizeBytes,
+    usedBytes: usedBytes ?? null,
+    lastBackupAt,
+    owner: null,
+  };
+}
+
+/** Empty, or lines that end with a line feed. */
+export function formatDoomedVolumes({ stakes, isComplete, doomedRepositories }: DoomedVolumes): string {
+  const lines = doomedRepositories.map(
+    (path) => `The backups in ${printable(path)} do not count: the folder may be deleted too.\n`,
+  );
+  if (!isComplete) lines.push("The cluster does not answer, so it may have volumes without a backup that are not listed here.\n");
+  return stakesText(stakes) + lines.join("");
+}
+
+/** The fields of a dry run's JSON. */
+export const showDoomedVolumes = ({ stakes, isComplete }: DoomedVolumes) => ({ stakes, areStakesComplete: isComplete });
+
+/** Prints the volumes, and asks for the cluster's name. `--yes` names no volume, so it is enough only if none needs consent. */
+export async function confirmDestruction(
+  call: Invocation,
+  shell: Shell,
+  { name, what, volumes }: { readonly name: string; readonly what: string; readonly volumes: DoomedVolumes },
+): Promise<void> {
+  shell.err(formatDoomedVolumes(volumes));
+  const refusal = call.switched("volumes") ? undefined : findRefusal(volumes, confirmedVolumes(call));
+  if (refusal !== undefined && !shell.inIsTerminal) throw refusal;
+  await confirmByName(shell, what, name, call.switched("yes") && refusal === undefined);
+}
+
+function findRefusal({ stakes, isComplete }: DoomedVolumes, confirmed: readonly string[]): Failure | undefined {
+  if (!isComplete) {
+    const hint = "to list them, first: aether cluster start; to delete them whatever they hold, add --yes --volumes";
+    return new Failure(
+      exit.rejected,
+      "this deletes volumes that cannot be listed, and there is no terminal to confirm it on",
+      hint,
+    );
+  }
+  const missing = unconfirmedVolumes(stakes, confirmed).filter(({ volume, fullName = volume }) => !confirmed.includes(fullName));
+  if (missing.length === 0) return undefined;
+  return new Failure(
+    exit.rejected,
+    `this deletes ${counted(missing.length, "volume")} without a backup, and there is no terminal to confirm it on`,
+    `back the data up first; only to give it up, add --yes with --volumes, or with ${formatConfirmFlag(missing)}`,
+  );
+}
