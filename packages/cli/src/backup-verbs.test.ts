@@ -28,6 +28,7 @@ class Member {
   printed = "";
   state = "running";
   unfilled: readonly string[] = [];
+  job: object = job;
   sets: readonly object[] = [set];
   keptOfWal = kept;
   deadNode: string | undefined;
@@ -65,7 +66,7 @@ class Member {
   }
 
   #read(path: string): object {
-    if (path.startsWith("/v1/volume-jobs/")) return { ...job, jobs: [job] };
+    if (path.startsWith("/v1/volume-jobs/")) return { ...this.job, jobs: [this.job] };
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
@@ -131,6 +132,14 @@ describe("an application", () => {
     member.unfilled = ["report.0.out"];
     await restoreApplication(member.open("app restore shop --yes --detach"));
     expect(member.requests).toEqual(["report.0.out list report.0.out", "shop"]);
+  });
+
+  it("is not restored without a job's volume whose repository does not open", async () => {
+    const member = new Member();
+    member.unfilled = ["report.0.out"];
+    member.job = { ...job, volume: "report.0.out", state: "failed", outcome: { fault: "wrong password" } };
+    await expect(restoreApplication(member.open("app restore shop --yes --detach"))).rejects.toThrow("wrong password");
+    expect(member.requests).toEqual(["report.0.out list report.0.out"]);
   });
 
   it("shows the backup of each volume", async () => {

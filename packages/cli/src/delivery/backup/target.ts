@@ -5,7 +5,6 @@ import { followedFault } from "@aether/core/internal/storage/job/limits";
 import { clientOf } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import {
@@ -52,18 +51,11 @@ export async function refreshSets(target: Target, sets: SetsShown): Promise<Sets
 }
 
 /**
- * The same for the volumes of jobs that have not run here, of which only another cluster can have made backups. A failure is only a
- * warning, because such a job may name a repository that does not exist yet.
+ * The same for the volumes of jobs that have not run here, of which only another cluster can have made backups. A repository that does not
+ * exist yet is no failure. Any other ends the command, because a restore would leave that volume out.
  */
 export async function refreshUnfilled(target: Target, { unfilled = [] }: SetsShown): Promise<SetsShown> {
-  for (const volume of unfilled) {
-    try {
-      await listBackups(target, volume, volume);
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      target.shell.err(`warning: a restore may leave out ${volume}, whose backups cannot be read: ${printable(error.message)}\n`);
-    }
-  }
+  for (const volume of unfilled) await listBackups(target, volume, volume);
   return readSets(target);
 }
 
