@@ -6,12 +6,14 @@ import { beforeEach, expect, it } from "vitest";
 import { projectLabel, serviceLabel } from "./docker-host.ts";
 import { importData, type Session } from "./import-data.ts";
 
-const usual = { state: "running", isSourceRunning: false, hasData: false, breaks: false, typed: "" };
+const usual = { state: "running", isSourceRunning: false, hasData: false, breaks: false, typed: "", hasUnplaced: false };
 let played = { ...usual };
 let steps: string[] = [];
 
 const service = () => ({ name: "shop-db", application: "shop", fullName: "shop/db", state: played.state });
-const template = templateOf({ kind: "container", volumes: [{ name: "data", path: "/data", sizeBytes: 1, driver: "folder" }] });
+const volumeAt = (name: string) => ({ name, path: `/${name}`, sizeBytes: 1, driver: "folder" }) as const;
+const template = () =>
+  templateOf({ kind: "container", volumes: ["data", ...(played.hasUnplaced ? ["logs"] : [])].map(volumeAt) });
 const orders = { stop: "stopped", start: "running" };
 
 const api = {
@@ -21,7 +23,7 @@ const api = {
       steps.push(kind);
       played.state = state;
     }
-    return { featureLevel: 7, ...service(), spec: { template } };
+    return { featureLevel: 7, ...service(), spec: { template: template() } };
   },
   async bytes() {
     const page = { index: 1, services: [service()], volumes: [{ id: "shop-db.0.data", node: "a1" }] };
@@ -47,7 +49,12 @@ const docker: Session["docker"] = {
       Image: "image",
       State: { Running: played.isSourceRunning },
       Config: { Labels: { [projectLabel]: "shop", [serviceLabel]: "db" } },
-      Mounts: [{ Type: "volume", Name: "shop_data", Source: "/volume", Destination: "/data" }],
+      Mounts: ["data", "logs"].map((name) => ({
+        Type: "volume",
+        Name: `shop_${name}`,
+        Source: "/volume",
+        Destination: `/${name}`,
+      })),
     },
   ],
   async *archive() {
@@ -96,6 +103,12 @@ it("refuses while the project runs on the Docker host, unless told", async () =>
   expect(steps).toEqual([]);
   await importWith("while-running");
   expect(steps).toContain("filled");
+});
+
+it("copies nothing while data of the Docker host has no volume to go to", async () => {
+  played.hasUnplaced = true;
+  await expect(importWith()).rejects.toThrow("shop-db.0.logs does not exist yet");
+  expect(steps).toEqual([]);
 });
 
 it("refuses a volume with data, unless told", async () => {

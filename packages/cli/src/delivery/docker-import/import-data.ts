@@ -104,11 +104,17 @@ async function planCopies({ connection, call, shell }: Session, pairs: readonly 
     const volume = stored.find(({ id }) => id === pair.id);
     const { fullName = pair.id, node = "", usedBytes = 0 } = volume ?? {};
     if (chosen.length > 0 && !chosen.some((name) => [pair.name, pair.id, fullName].includes(name))) return [];
-    if (source !== undefined && volume !== undefined)
-      return [{ ...pair, source, fullName, node, usedBytes, replaces: call.switched("replace") }];
-    const why = volume === undefined ? "its service has not been placed yet" : "the Docker host has nothing mounted at its path";
-    shell.err(`warning: ${fullName} is left out: ${why}\n`);
-    return [];
+    if (source === undefined) {
+      shell.err(`warning: ${fullName} is left out: the Docker host has nothing mounted at its path\n`);
+      return [];
+    }
+    if (volume === undefined)
+      throw new Failure(
+        exit.rejected,
+        `the volume ${fullName} does not exist yet, so its service would start without its data`,
+        "wait until the service has a node; or copy only other volumes, with --volume NAME",
+      );
+    return [{ ...pair, source, fullName, node, usedBytes, replaces: call.switched("replace") }];
   });
   const unknown = chosen.find((name) => copies.every((copy) => ![copy.name, copy.id, copy.fullName].includes(name)));
   if (copies.length > 0 && unknown === undefined) return copies;
