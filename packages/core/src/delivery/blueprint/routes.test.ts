@@ -59,13 +59,11 @@ it.each(["[[services.route]]", "[services.routes]"])("reports %s alone, and no f
   ]);
 });
 
-it("warns of a route that leads to the first port although another is of its kind", () => {
-  const warningsOf = (routes: string) =>
-    [parse(`ports = [{ name = "web" }, { name = "mqtt", protocol = "tcp" }]\nroutes = [${routes}]`)].flatMap((parsed) =>
-      "ok" in parsed ? parsed.ok.services[0]?.workload.warnings : JSON.stringify(parsed.errors),
-    );
-  expect(warningsOf("{}, { port = 1883 }")).toEqual([expect.stringMatching(/TCP port 1883 .* web, .*to = "mqtt"/)]);
-  expect(warningsOf('{ protocol = "grpc" }, { path = "/a", to = "mqtt" }, { port = 1883, to = "mqtt" }')).toEqual([]);
+it("refuses a route that would lead to the first port although only another is of its kind", () => {
+  const errorsWith = (routes: string) =>
+    errorsOf(`ports = [{ name = "web" }, { name = "mqtt", protocol = "tcp" }]\nroutes = [${routes}]`);
+  expect(errorsWith("{}, { port = 1883 }")).toEqual([expect.stringMatching(/first port, web, .*to = "mqtt"/)]);
+  expect(errorsWith('{ path = "/a", to = "mqtt" }, { port = 1883, to = "mqtt" }, { port = 8080, to = "web" }')).toEqual([]);
 });
 
 it("writes guards and pages back as they were written", () => {

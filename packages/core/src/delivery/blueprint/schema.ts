@@ -208,7 +208,7 @@ export const routeKeys = {
   to: key(
     is.value(PortName, "the name of one of the service's ports"),
     '"ssh"',
-    "the first port",
+    "the first port; required if only others speak the route's protocol",
     'The port that it leads to. A port with `protocol = "https"` is reached by TLS.',
   ),
   allow: key(

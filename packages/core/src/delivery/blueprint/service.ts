@@ -3,7 +3,6 @@ import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { inPlaceReason, type Content, type DeclaredService, type Settings } from "../release/release.ts";
 import type { Strategy } from "../release/rollout.ts";
-import { routePortWarnings } from "../release/route-ports.ts";
 import { defaultDrain } from "../routing/plan.ts";
 import type { Route } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
@@ -100,7 +99,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   // The flag is for the whole application, so it passes over a service that has no choice.
   const skipsStrategy = whyInPlace !== undefined && (shared.strategy ?? "immediate") !== "immediate";
   const rollout = buildRollout(deployment, skipsStrategy ? "immediate" : shared.strategy);
-  const warnings = [...(workload.warnings ?? []), ...routePortWarnings(spec.template.ports, routes)];
+  const warnings = [...(workload.warnings ?? [])];
   if (skipsStrategy) warnings.push(`it ${whyInPlace}, so --strategy skips it, and a change replaces it in place`);
   if (whyInPlace !== undefined && (rollout.strategy !== "immediate" || keys.in_place === false))
     reader.fault(

@@ -11,7 +11,7 @@ import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
-import { portOfRoute, routePortFault } from "../release/route-ports.ts";
+import { portOfRoute, routePortFault, unnamedPortFault } from "../release/route-ports.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { isWildcard, anyHost, isHttp } from "../routing/plan.ts";
 import { Page, pageBytesMax, type HttpRoute, type Route } from "../routing/spec.ts";
@@ -198,7 +198,7 @@ const toRouteOptions = (keys: HttpKeys): Partial<HttpRoute> => ({
  */
 export function checkRoutePorts(reader: WorkloadReader, routes: readonly Route[], ports: Template["ports"], path: Path): void {
   for (const [index, route] of routes.entries()) {
-    const fault = routePortFault(ports, route);
+    const fault = routePortFault(ports, route) ?? unnamedPortFault(ports, route);
     if (fault !== undefined && !reader.isBroken([...path, index, "to"]))
       reader.fault([...path, index, "to"], fault.message, fault.hint);
   }

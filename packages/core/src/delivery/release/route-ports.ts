@@ -28,17 +28,15 @@ export function routePortFault(ports: Ports, route: Route): { readonly message: 
   return port.protocol === "udp" ? { message: `the route leads to the port ${port.name}, which speaks udp`, hint } : undefined;
 }
 
-/** A route without `to` leads to the first port, as it always did. That is probably a mistake if only another port is of the route's kind. */
-export const routePortWarnings = (ports: Ports, routes: readonly Route[]): readonly string[] =>
-  routes.flatMap((route) => {
-    const ofItsKind = ports.filter(({ protocol }) => (isHttp(route) ? ["http", "https"] : ["tcp"]).includes(protocol));
-    // A port counts as http unless its file says otherwise, so any other port may be the one that a TCP route means.
-    const fitting =
-      ofItsKind.length > 0 || isHttp(route) ? ofItsKind : ports.slice(1).filter(({ protocol }) => protocol !== "udp");
-    const [first] = ports;
-    if (route.to !== undefined || first === undefined || fitting.length === 0 || fitting[0] === first) return [];
-    return (
-      `the route ${routeText(route)} leads to the first port, ${first.name}, which speaks ${first.protocol}; ` +
-      `name its port: to = ${fitting.map(({ name }) => `"${name}"`).join(" or ")}`
-    );
-  });
+/** A file must name the port of a route whose kind only other ports than the first have. A stored route leads to the first port. */
+export function unnamedPortFault(ports: Ports, route: Route): { readonly message: string; readonly hint: string } | undefined {
+  const [first] = ports;
+  const ofItsKind = ports.filter(({ protocol }) => (isHttp(route) ? ["http", "https"] : ["tcp"]).includes(protocol));
+  // A port counts as http unless its file says otherwise, so any other port may be the one that a TCP route means.
+  const fitting = ofItsKind.length > 0 || isHttp(route) ? ofItsKind : ports.slice(1).filter(({ protocol }) => protocol !== "udp");
+  if (route.to !== undefined || first === undefined || fitting.length === 0 || fitting.includes(first)) return undefined;
+  return {
+    message: `the route ${routeText(route)} would lead to the first port, ${first.name}, which speaks ${first.protocol}`,
+    hint: `name its port: to = ${[...fitting, first].map(({ name }) => `"${name}"`).join(" or ")}`,
+  };
+}

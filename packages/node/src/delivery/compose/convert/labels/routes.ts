@@ -52,11 +52,10 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
   }
   const ports = [...served.ports];
   const resolved = merged.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
-  const routes = resolved.map((route) => {
-    const name = findOrAddPort(ports, route.port, route.isHttpsPort);
-    // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too.
-    return toRoute(route, name === ports[0]?.["name"] ? undefined : name);
-  });
+  const named = resolved.map((route) => ({ route, name: findOrAddPort(ports, route.port, route.isHttpsPort) }));
+  // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too. A plain TCP port beside one for HTTP must be named.
+  const isFirstImplied = ports[0]?.["protocol"] !== "tcp" || ports.every(({ protocol }) => !String(protocol).startsWith("http"));
+  const routes = named.map(({ route, name }) => toRoute(route, isFirstImplied && name === ports[0]?.["name"] ? undefined : name));
   const usesRouteControls = resolved.some(({ isHttpsPort }) => isHttpsPort) || routes.some((route) => route["to"] !== undefined);
   if (usesRouteControls && c.network?.supports("routeControls") === false) {
     c.note(
