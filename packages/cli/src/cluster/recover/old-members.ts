@@ -129,6 +129,19 @@ async function observeMember(
   }
 }
 
+/** A member applies only what is committed, so one that has applied more than the survivor's disk holds has acknowledged changes beyond it. */
+export function refuseStaleDisk(survivor: { readonly node: string; readonly upTo: number }, seen: readonly Seen[]): void {
+  const [ahead] = seen
+    .filter(({ node, applied }) => node !== survivor.node && applied > survivor.upTo)
+    .toSorted((a, b) => b.applied - a.applied);
+  if (ahead === undefined) return;
+  throw new Failure(
+    exit.rejected,
+    `the disk of ${survivor.node} ends at entry ${survivor.upTo}, and ${ahead.node} has acknowledged changes up to entry ${ahead.applied}`,
+    `to keep them, recover with --from-member ${ahead.node}; to give them up, first stop aetherd on ${ahead.node}`,
+  );
+}
+
 /** Refuses while the old cluster is seen to live: a quorum of it answers, or one that answers follows a leader. */
 export function refuseLiving(old: OldMembers, seen: readonly Seen[], cluster: string): void {
   const names = seen.map(({ node }) => node).join(", ");

@@ -31,7 +31,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { finishOnMachines, openClusterAuthority } from "./finish-on-machines.ts";
 import { declaredLost, settleDoubts } from "./lost-members.ts";
 import { openMemberMachines, openVendor, requireSurvivor, runRecovery, type MemberMachine } from "./member-machines.ts";
-import { observeOldMembers, refuseLiving, type Seen } from "./old-members.ts";
+import { observeOldMembers, refuseLiving, refuseStaleDisk, type Seen } from "./old-members.ts";
 import { describeTreatment, endOtherMembers, listDoubts, planOtherMembers, type OtherMember } from "./other-members.ts";
 import { surelyLost, recoveryNotes, reportText, volumeNameIn } from "./report-text.ts";
 
@@ -92,6 +92,7 @@ async function decide(undecided: Undecided): Promise<RecoverJournal> {
     actor: ownName(shell.env),
     lost: [],
   });
+  refuseStaleDisk(report, answers);
   const inventory = requireInventory(report);
   reportProgress("looking for the other members' machines");
   const vendor = await openVendor(journal, folder, shell, survivor);

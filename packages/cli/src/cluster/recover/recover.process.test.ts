@@ -116,6 +116,24 @@ describe("a cluster of which one disk is left", () => {
     expectExit(await operator.run("cluster", "start"), exit.done);
   });
 
+  it("is not recovered from a disk that lacks a change which a member that answers has acknowledged", async () => {
+    await killAll(operator, ["n2"]);
+    const written = async () => (await operator.run("setting", "set", "late", "1")).code;
+    await expect.poll(written, { timeout: 30_000 }).toBe(exit.done);
+    // A second write tells n3 that the first is committed.
+    expectExit(await operator.run("setting", "set", "late", "2"), exit.done);
+    await killAll(operator, ["n1"]);
+    const refusal = async (): Promise<string> => {
+      const ended = await operator.run(...recover);
+      expectExit(ended, exit.rejected);
+      return ended.stderr;
+    };
+    // Until n3 notices that it is alone, it may think that somebody leads.
+    await expect.poll(refusal, { timeout: 30_000 }).toContain("--from-member n3");
+    expectExit(await operator.run("cluster", "start"), exit.done);
+    expect((await settings()).settings).toContainEqual(expect.objectContaining({ key: "late" }));
+  });
+
   it("is not recovered while members run that do not take this operator's certificate, and --yes does not change that", async () => {
     const pki = join(operator.clusterFolder, "pki");
     const files = [join(pki, "operator.pem"), join(pki, "operator.key")] as const;

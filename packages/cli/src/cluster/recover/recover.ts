@@ -14,7 +14,14 @@ import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk
 import { resumeRecovery, type Recovery } from "./resume.ts";
 import { localProcesses } from "./local-processes.ts";
 import { settleDoubts } from "./lost-members.ts";
-import { refuseLiving, observeOldMembers, type OldMembers, type Seen, type Observations } from "./old-members.ts";
+import {
+  refuseLiving,
+  refuseStaleDisk,
+  observeOldMembers,
+  type OldMembers,
+  type Seen,
+  type Observations,
+} from "./old-members.ts";
 import { readRecoverJournal, writeRecoverJournal, type RecoverJournal } from "../../base/home/recover-journal.ts";
 import { recoveryNotes, reportText, summariseRecovery } from "./report-text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -102,6 +109,7 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
     try {
       checkNode(prepared.report, node);
       const { answers, doubts } = await refuseIfAlive(disk, reportedMembers(prepared.report, disk.journal), node);
+      refuseStaleDisk(prepared.report, answers);
       await printReport(call, shell, disk, prepared.report, answers);
       const newDoubts = doubts.filter(({ name }) => !settled.some((one) => one.name === name));
       await settleDoubts(call, shell, disk.cluster, newDoubts);
