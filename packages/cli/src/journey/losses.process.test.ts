@@ -43,6 +43,14 @@ async function visit(row?: string): Promise<string> {
   return "no entrance answers";
 }
 
+/** The last backup that a person has made then holds a row which the volume no longer has. */
+async function ruinAndRestore(): Promise<void> {
+  const { id } = await operator.json<{ id: string }>("app", "backup", "create", "notes");
+  await visit("ruined");
+  await aether("app backup create notes");
+  await aether(`app restore notes --backup ${id} --yes`);
+}
+
 describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 }, () => {
   let remote: GitServer;
   let born = "";
@@ -99,7 +107,8 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether(rebuild, exit.rejected)).toContain("is not lost");
   });
 
-  it("serves again after one command when a node is dead", async () => {
+  it("serves its restored data again after one command when a node is dead", async () => {
+    await ruinAndRestore();
     await expect.poll(() => aether(`node recover ${dead} --dry-run`), patiently).toContain("tally.0.data: from its replica");
     await operator.killNode(dead);
     expect(await aether(`node recover ${dead} --yes`)).toContain(`3 of 3 volumes of ${dead} are back, and all serves`);
@@ -110,7 +119,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
   });
 
   it("is rebuilt from the recovery file, also if the command is killed, and restores nothing twice", async () => {
-    await aether("app backup create notes");
+    await ruinAndRestore();
     await aether("volume backup create web.0.data");
     oldClusterId = operator.journal().identity?.clusterId ?? "";
     for (const line of ["backup create", "setting set late 1", "backup create", "backup push"]) await aether(line);
@@ -150,9 +159,12 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("volume backup list tally.0.data --refresh")).toContain(late);
   });
 
-  it("advises a backup of the whole application after the restore of one of its volumes", async () => {
+  it("does not undo the restore of one volume with the application's last backup", async () => {
     await aether("volume restore web.0.data --yes");
-    expect(await aether("volume restore web.0.data --undo --yes")).toContain("back up again: aether app backup create notes");
+    await aether("volume restore web.0.data --undo --yes");
+    expect(await aether("app restore notes --yes", exit.rejected)).toContain("would undo a restore");
+    await aether("volume restore web.0.data --yes");
+    expect(await visit()).toBe("rows: /first/second/third");
   });
 
   it("says at its end where the rebuild has put the cluster secret", async () => {

@@ -147,7 +147,7 @@ describe.skipIf(!canRunGuests || !has("swtpm") || !has("restic"))(
       );
       const said = await aether(...words, "--yes");
       expect(said).toContain(`pc on ${other} is restored from backup ${backups[0]?.id}`);
-      expect(said).toContain("back up again: aether workload backup create pc");
+      expect(await aether("volume", "backup", "list", "pc.0.data")).toContain("after a restore");
       expectMomentOf(backups[0], readLastRecords("pc", other));
     });
 

@@ -132,7 +132,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     forgetSeen();
     const said = await aether("app restore ring --undo --yes");
     expect(said).toContain("ring is restored from what they held until");
-    expect(said).toContain("back up again: aether app backup create ring");
+    const { backups } = await operator.json<SetsShown>("app", "backup", "list", "ring");
+    expect(backups.slice(-2)).toMatchObject([{ id: backedUp.id, replaced: expect.any(Array) }, { missing: [] }]);
     expect(Math.min(...(await awaitSeen()))).toBeGreaterThan(backedUp.until);
   });
 
@@ -141,9 +142,10 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     onTestFinished(() => browser.close());
     const tab = await Tab.open(browser, (await operator.succeed("dashboard", "--print")).stdout.trim());
     await tab.goTo("#/applications/ring");
-    await tab.button("Back up now").click();
     const readNewest = async () => (await operator.json<SetsShown>("app", "backup", "list", "ring")).backups.at(-1)?.id;
-    await expect.poll(readNewest, { ...patiently, interval: 1_000 }).toMatch(new RegExp(`^(?!${backedUp.id}$)\\w{8}$`));
+    const before = await readNewest();
+    await tab.button("Back up now").click();
+    await expect.poll(readNewest, { ...patiently, interval: 1_000 }).toMatch(new RegExp(`^(?!${before}$)\\w{8}$`));
     await awaitIdle();
     await tab.sees(`aether app restore ring --backup ${await readNewest()}`, tab.region("Backups").first());
     await tab.sees("one moment");

@@ -1,4 +1,5 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
+import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -21,6 +22,14 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   const known = pickWhole(sets) === undefined ? await refreshSets(target, sets) : await refreshUnfilled(target, sets);
   const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
   if (found === undefined) {
+    const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
+    if (named === undefined && at === undefined && last !== undefined)
+      throw new Failure(
+        exit.rejected,
+        explainNoNewest(name),
+        `to take the last all the same, add --backup ${last.id}`,
+        "conflict",
+      );
     const which =
       named === undefined
         ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
@@ -36,5 +45,6 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
 export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
   const whole = backups.filter(({ missing }) => missing.length === 0);
   if (named !== undefined) return whole.find(({ id }) => id === named);
-  return whole.findLast(({ at, madeFor }) => at <= until && madeFor === undefined);
+  const own = whole.filter(({ madeFor }) => madeFor === undefined);
+  return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
 }

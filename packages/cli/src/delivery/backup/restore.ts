@@ -7,7 +7,6 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { adviseBackup } from "../../storage/volume/backup-advice.ts";
 import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
@@ -50,7 +49,6 @@ export async function restoreApplication(target: Target): Promise<void> {
   printResult(call, shell, { id: answer.id, ...source, jobs }, `${name} is restored from ${what}: ${countText(jobs)}`);
   shell.err(keptText(jobs, name, sets));
   shell.err(formatRestoredSecrets(jobs.map(({ outcome }) => outcome)));
-  shell.err(await adviseBackup(api, volumes, `aether app backup create ${name}`));
   await awaitInstances();
 }
 

@@ -7,6 +7,7 @@
  * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment of them.
  * 4. Every other volume comes back from its own newest backup.
  */
+import { findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
@@ -105,7 +106,7 @@ export function chooseWholeBackup(
   sets: Pick<SetsShown, "backups" | "obstacle">,
   lost: readonly VolumeRecovery[],
 ): SetShown | undefined {
-  const whole = sets.backups.findLast(({ obstacle, madeFor }) => obstacle === null && madeFor === undefined);
+  const whole = findNewestSet(sets.backups.filter(({ obstacle, madeFor }) => obstacle === null && madeFor === undefined));
   if (whole === undefined || sets.obstacle !== null) return undefined;
   // Any backup of an only volume is of one moment.
   const lagMs = whole.volumes.length === 1 ? 0 : wholeBackupLagMs;

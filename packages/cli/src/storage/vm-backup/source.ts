@@ -12,6 +12,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
 import { chooseInstance, withMachine, type MachineSession } from "../vm-snapshot/api.ts";
 import { listBackups } from "../volume/backup-api.ts";
+import { pickBackup } from "../volume/choose-backup.ts";
 import { repositoryFlags } from "./commands.ts";
 
 export interface Source {
@@ -103,13 +104,14 @@ export async function chooseBackup(session: MachineSession, source: Source): Pro
   const named = call.text("backup")?.toLowerCase();
   const at = call.text("at");
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
-  const seeList = `see: aether workload backup list ${instance}${catalog === undefined ? " --repository …" : " --refresh"}`;
+  const listCommand = `aether workload backup list ${instance}${catalog === undefined ? " --repository …" : " --refresh"}`;
+  const seeList = `see: ${listCommand}`;
   if (named !== undefined && at !== undefined)
     throw usage("--backup and --at do not go together", "see: aether workload restore --help");
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
   if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
     throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, seeList);
-  const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
+  const pick = (backups: readonly Backup[] = []) => pickBackup(backups, named, until, instance, listCommand);
   const known = pick(catalog?.backups);
   if (known !== undefined) return known;
   const { backups, others } = await listStored(session, source);

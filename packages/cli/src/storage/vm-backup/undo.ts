@@ -8,7 +8,6 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { chooseInstance, type MachineSession } from "../vm-snapshot/api.ts";
 import { prepareWait } from "../volume/await-users.ts";
-import { adviseBackup } from "../volume/backup-advice.ts";
 import { readUndo, runJobs } from "../volume/backup-api.ts";
 import { withVmBackups } from "./source.ts";
 
@@ -41,7 +40,6 @@ export async function undoRestore(session: MachineSession): Promise<void> {
   if (call.switched("detach"))
     return printResult(call, shell, { instance, jobs }, `the undo is requested; see: aether volume job list ${workload}`);
   printResult(call, shell, { instance, jobs }, `the disks of ${instance} are back at ${what}`);
-  shell.err(await adviseBackup(api, disks, `aether workload backup create ${workload}`));
   await awaitInstances();
 }
 

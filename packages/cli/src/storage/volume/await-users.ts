@@ -8,6 +8,7 @@ import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
+import { awaitBackupAfterRestore } from "./await-backup.ts";
 import type { Session } from "./backup-api.ts";
 
 /**
@@ -26,6 +27,7 @@ export async function prepareWait(session: Session, volumes: readonly string[]):
   return async () => {
     const withinMs = call.duration("timeout");
     await awaitServing(api, shell, { volume: volumes[0], before, withinMs, withoutOutages, closingLine: "it serves again" });
+    await awaitBackupAfterRestore(session, volumes);
   };
 }
 

@@ -1,4 +1,5 @@
 /** The backup that `--backup`, `--at` and `--from-volume` mean. Without them it is the newest. */
+import { explainNoNewest, findNewest } from "@aether/core/internal/storage/backup/newest";
 import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -27,7 +28,7 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
   if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
     throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
-  const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
+  const pick = (backups: readonly Backup[] = []) => pickBackup(backups, named, until, from, `aether volume backup list ${id}`);
   const choice = (backup: string, known: Backup | undefined): BackupChoice => ({
     from,
     backup,
@@ -58,4 +59,19 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
     `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`,
     foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`,
   );
+}
+
+/** `backups` are those of `owner`, oldest first, and `listCommand` shows them. */
+export function pickBackup(
+  backups: readonly Backup[],
+  named: string | undefined,
+  until: number,
+  owner: string,
+  listCommand: string,
+): Backup | undefined {
+  if (named !== undefined) return backups.findLast(({ id }) => named.startsWith(id));
+  if (until !== Infinity) return backups.findLast(({ at }) => at <= until);
+  const newest = findNewest(backups);
+  if (newest !== undefined || backups.length === 0) return newest;
+  throw new Failure(exit.rejected, explainNoNewest(owner), `name one with --backup; see: ${listCommand}`, "conflict");
 }

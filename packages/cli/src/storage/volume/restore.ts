@@ -15,7 +15,6 @@ import { chooseBackup } from "./choose-backup.ts";
 import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { adviseBackup, chooseBackupCommand } from "./backup-advice.ts";
 import { formatRestoredSecrets } from "./secrets-text.ts";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
 import { omittedJournalsText } from "./backup-text.ts";
@@ -66,8 +65,6 @@ export async function restoreVolume(session: Session): Promise<void> {
   else if (outcome.kept?.volumes.includes(id) === true)
     shell.err(`to undo this within a day: aether volume restore ${id} --undo\n`);
   shell.err(formatRestoredSecrets([outcome]));
-  const backupCommand = await chooseBackupCommand(api, id, volume?.fullName);
-  shell.err(await adviseBackup(api, [id], backupCommand));
   await awaitInstances();
 }
 

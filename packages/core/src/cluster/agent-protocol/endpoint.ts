@@ -10,7 +10,7 @@ export const programPath = "/v1/program/";
 export const sessionAlpn = "aether-agent/1";
 
 /** The feature level that this build's agent reads, and the first one that had agents. */
-export const agentFeatureLevel = 8;
+export const agentFeatureLevel = 9;
 /** Agents may be two releases behind. Nothing yet needs more than the first ones can do, so those are served too. */
 export const agentFeatureLevelOldest = levelFor("agents");
 

@@ -27,6 +27,7 @@ import {
   parentOf,
   replacesData,
   stemsOfJob,
+  usesRepository,
   volumeJobs,
   type VolumeJob,
   type VolumeJobRow,
@@ -59,6 +60,7 @@ import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
 import { isRetentionPaused, ownerTerms, replacedClusterTerms } from "./owner.ts";
+import { timelineTerms } from "./timeline.ts";
 import { listJournalEndings } from "../job/journal-files.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
@@ -213,6 +215,9 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const keptSets = "upkeep" in task && agentSupports(world, node, "backupSets") ? listKeptSets(world, volume, policy.keep) : [];
   const definition = vm !== undefined && ["backup", "drill"].includes(task.kind) ? runningSpecOf(world, volume) : undefined;
+  const noted = timelineTerms(world, job, node, policy.repository?.location);
+  // A rollback needs the repository only for its note.
+  const repositoryTask: JobTask = noted.timeline === undefined || usesRepository(task) ? task : { kind: "backup" };
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -226,7 +231,8 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
-    ...(borrowsClusterSecrets(world, volume, task) && { usesClusterSecrets: true }),
+    ...(borrowsClusterSecrets(world, volume, repositoryTask) && { usesClusterSecrets: true }),
+    ...noted,
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row, node),
     ...ownerTerms(world, job.row, node),

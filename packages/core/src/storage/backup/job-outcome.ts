@@ -56,7 +56,8 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
   const { hookWarning: _hookWarning, ...withoutWarning } = fromNode;
   const known = supports(world, "hookWarnings") ? fromNode : withoutWarning;
-  const reported = supports(world, "backupTools") ? known : withoutExcluded(known);
+  const unmarked = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
+  const reported = supports(world, "backupTools") ? unmarked : withoutExcluded(unmarked);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
@@ -69,6 +70,12 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
 /** The repository may hold backups of a newer cluster, and members below level 7 do not know these fields. */
 function withoutExcluded({ excluded: _excluded, ...outcome }: Outcome): Outcome {
   const backups = outcome.backups?.map(({ machine: _machine, set: _set, ...backup }) => backup);
+  return { ...outcome, ...(backups && { backups }) };
+}
+
+/** The same for members below level 9. */
+function withoutTimeline(outcome: Outcome): Outcome {
+  const backups = outcome.backups?.map(({ isAfterRestore: _isAfterRestore, isLeftBehind: _isLeftBehind, ...backup }) => backup);
   return { ...outcome, ...(backups && { backups }) };
 }
 
@@ -128,7 +135,10 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
 
   const { addedBytes: _addedBytes, ...newBackup } = backup;
   const label = job.set && { set: labelOfSet(job.set) };
-  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label } }));
+  const mark = "afterRestore" in task && { isAfterRestore: true as const };
+  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label, ...mark } }));
+  // A restore removes no backup.
+  if ("afterRestore" in task) return events;
   // Backups of a failed dump must not push the good ones out.
   if (outcome.hookWarning !== undefined) return events;
   // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.

@@ -58,6 +58,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     foreignBackupRefusal(world, context, workload, id, task) ??
     backupToolsRefusal(world, id, task) ??
     morePathsRefusal(world, task) ??
+    ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
     taskRefusal(world, workload, id, task) ??

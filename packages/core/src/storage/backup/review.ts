@@ -7,7 +7,7 @@
  * 2. Forget old jobs, and stale lines of the catalog.
  * 3. Remove a snapshot, if the volume's storage pool is low.
  * 4. Remove the data that a restore has replaced, once its day is over.
- * 5. Follow the schedule of backups.
+ * 5. End a restore with a backup (after-restore.ts), and follow the schedule of backups.
  * 6. Follow the schedule of snapshots, and then that of a machine's drills.
  *
  * A job that only waits holds up none of the later steps.
@@ -50,7 +50,8 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { findAgentFault, planDispatch, orderOn } from "./dispatch.ts";
 import { isDrillVolume, planScheduledDrill } from "./drills.ts";
-import { findRestoreAfterBackup } from "./newest-backup.ts";
+import { requestBackupAfterRestore } from "./after-restore.ts";
+import { listDecisiveRestores } from "./timeline.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
@@ -110,6 +111,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
     () => [...forgetOldJobs(review), ...pruneCatalog(review)],
     () => relievePool(review),
     () => expireKeptData(review),
+    () => requestBackupAfterRestore(world, volume, setIdOf(bits)),
     () => followSchedule(review, "backup"),
     () => followSchedule(review, "snapshot"),
     () => followSchedule(review, "drill"),
@@ -306,16 +308,16 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
 
 /**
  * The last ended jobs stay, and so does the newest of each kind however old it is, because it says whether that kind fails. A restore stays
- * until a backup has its data, because the plan of a recovery names it. The ended jobs of an earlier workload of this name are all forgotten.
+ * until the next backup, because it says which backup is the newest. The ended jobs of an earlier workload of this name are all forgotten.
  */
 function forgetOldJobs({ world, volume, jobs }: Review): Events {
   const endedJobs = jobs.filter(({ row }) => !isOpen(row));
   const newestByKind = new Map(endedJobs.map((job) => [job.row.task.kind, job]));
-  const restore = endedJobs.length > endedJobsKept ? findRestoreAfterBackup(world, volume) : undefined;
+  const restores = endedJobs.length > endedJobsKept ? listDecisiveRestores(world, volume) : [];
   const recentJobs = [
     ...endedJobs.slice(-endedJobsKept),
     ...newestByKind.values(),
-    ...endedJobs.filter(({ id, row }) => isHolding(row) || row.isTorn === true || id === restore?.id),
+    ...endedJobs.filter(({ id, row }) => isHolding(row) || row.isTorn === true || restores.some((each) => each.id === id)),
   ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   const oldJobs = endedJobs.filter((job) => !keptJobs.includes(job));

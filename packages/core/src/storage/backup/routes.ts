@@ -6,6 +6,7 @@ import { CancelVolumeJob, requestFields, RequestVolumeJob } from "../job/command
 import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { noJob } from "./decide.ts";
+import { findNewest } from "./newest.ts";
 import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showCatalog, showJob } from "./show.ts";
@@ -31,7 +32,9 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       tables: [volumes, catalogs],
       show: (_rows, id, { caller }, world): CatalogShown | undefined => {
         const shown = maySeeVolume(world, caller, id) ? showCatalog(world, id) : undefined;
-        return shown && { ...shown, backups: shown.backups.slice(-1) };
+        if (shown === undefined) return undefined;
+        const newest = findNewest(shown.backups);
+        return { ...shown, backups: newest === undefined ? shown.backups.slice(-1) : [newest] };
       },
     },
   }),

@@ -79,7 +79,7 @@ export const CatalogShown = named(
     problems: Schema.Array(Text),
     /** The cluster has only the record of the data, as after a bootstrap from a backup. From 0.8.0 on. */
     isDataGone: Schema.optionalKey(Schema.Literal(true)),
-    /** When a restore left the data of the newest backup behind. A recovery from that backup undoes the restore. From 0.8.0 on. */
+    /** When a restore gave the volume data that its last backup does not have. From 0.8.0 on. */
     restoredAt: Schema.optionalKey(Count),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),

@@ -14,7 +14,8 @@ import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { isRetentionPaused } from "./owner.ts";
-import { findHookWarning, findRestoreAfterBackup } from "./newest-backup.ts";
+import { findHookWarning } from "./newest-backup.ts";
+import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
@@ -48,7 +49,7 @@ function explainWait(world: World, job: VolumeJob): string | null {
 }
 
 export function showCatalog(world: World, volume: string): CatalogShown {
-  const { location, backups, verified, next } = catalogOf(world, volume);
+  const { location, verified, next } = catalogOf(world, volume);
   const repository = resolveBackupPolicy(world, volume).repository?.location ?? null;
   const jobs = jobsOf(world, volume).filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   const open = jobs.filter(({ row }) => isOpen(row)).map((job) => showJob(world, job));
@@ -66,7 +67,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
   return {
     volume,
     repository,
-    backups: location === repository ? backups : [],
+    backups: location === repository ? listBackups(world, volume) : [],
     snapshots: listSnapshots(world, volume),
     verified: location === repository ? verified : null,
     nextBackupAt: next.backup?.at ?? null,

@@ -19,7 +19,7 @@ import type { Outcome, VmTask } from "../job/shapes.ts";
 import { isVmBackupJob, parentOf, volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { VmRevertEnded } from "../vm-snapshot/events.ts";
 import { vmSnapshots } from "../vm-snapshot/state.ts";
-import { entryOfVolume } from "../volume/replicas.ts";
+import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
 import { catalogOf } from "./state.ts";
@@ -61,6 +61,15 @@ export const machineTaskOf = (
  */
 export function planScheduledBackup(world: World, jobId: string, dueAt: number): Events | undefined {
   const volume = parentOf(jobId);
+  const vm = findMachineTask(world, volume);
+  if (vm === undefined) return undefined;
+  if (vm.disks[0] !== volume) return [];
+  const tenant = specOfVolume(world, volume)?.tenant ?? null;
+  return [VolumeJobRequested.of(jobId, { task: { kind: "backup" }, tenant, dueAt, vm })];
+}
+
+/** For a backup of the volume with the machine's other disks that the policy covers. The job is one of the first disk. */
+export function findMachineTask(world: World, volume: string): VmTask | undefined {
   const workload = world.get(workloads, workloadOfVolume(world, volume));
   if (workload?.row.spec.template.kind !== "vm" || !supports(world, "vmBackups")) return undefined;
   const slot = slotOf(volume);
@@ -70,10 +79,8 @@ export function planScheduledBackup(world: World, jobId: string, dueAt: number):
   const first = disks.find((disk) => entryOfVolume(world, disk.volume) !== undefined)?.volume ?? "";
   const isAgentTooOld = !agentSupports(world, world.get(volumes, first)?.row.node ?? "", "vmBackups");
   if (isAgentTooOld || !disks.some((disk) => disk.volume === volume)) return undefined;
-  if (volume !== first) return [];
-  const ownFirst = disks.toSorted((a, b) => Number(b.volume === volume) - Number(a.volume === volume));
-  const vm = machineTaskOf(workload, slot, ownFirst);
-  return [VolumeJobRequested.of(jobId, { task: { kind: "backup" }, tenant: spec.tenant ?? null, dueAt, vm })];
+  const inOrder = disks.toSorted((a, b) => Number(b.volume === first) - Number(a.volume === first));
+  return machineTaskOf(workload, slot, inOrder);
 }
 
 /** The firmware's volume goes with the root disk. No file names it, and an encrypted root disk may not open without its TPM. */
@@ -154,6 +161,7 @@ export function recordVmBackups(world: World, job: VmJob, outcome: Outcome, newJ
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
   const events = [...noteWorkingPassword(world, job, outcome)];
+  const label = { machine: instance, ...("afterRestore" in job.task && { isAfterRestore: true as const }) };
   for (const disk of disks) {
     if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(disk, { percent: verifiedPercent }));
     const catalog = catalogOf(world, disk);
@@ -163,9 +171,11 @@ export function recordVmBackups(world: World, job: VmJob, outcome: Outcome, newJ
     }
     if (backup !== undefined) {
       const { addedBytes: _addedBytes, ...made } = backup;
-      events.push(VolumeBackedUp.of(disk, { location, backup: { ...made, at: job.startedAt ?? 0, machine: instance } }));
+      events.push(VolumeBackedUp.of(disk, { location, backup: { ...made, at: job.startedAt ?? 0, ...label } }));
     }
   }
+  // A restore removes no backup.
+  if ("afterRestore" in job.task) return events;
   const isUpkeepQueued = world
     .by(volumeJobs, "instance", instance)
     .some(({ row }) => row.state === "queued" && row.vm !== undefined && row.task.kind === "verify");

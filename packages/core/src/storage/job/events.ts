@@ -7,6 +7,7 @@ import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax, ownerListMax } from "./limits.ts";
 import {
+  BackupId,
   DeadHost,
   Owner,
   CaptureStep,
@@ -69,6 +70,10 @@ export const Terms = Schema.Struct({
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. Feature level 7. */
   definition: Schema.optionalKey(WorkloadSpec),
   owner: Schema.optionalKey(Owner),
+  /** Of a restore: each volume's last backup, and the one that is the newest after the swap, if any. Feature level 9. */
+  timeline: Schema.optionalKey(
+    listOf(Schema.Struct({ volume: VolumeId, last: BackupId, newest: Schema.NullOr(BackupId) }), machineVolumesMax),
+  ),
   /** What a drill holds of its node. Feature level 7. */
   room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
   /** Of a backup or a restore: the secrets that go with the data. Feature level 8. */

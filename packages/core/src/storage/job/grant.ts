@@ -12,7 +12,8 @@ export const volumeJobGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     world.by(volumeJobs, "view", agent).flatMap(({ row }) => {
       const { order, task, tenant } = row;
-      const isOwn = usesRepository(task) && order?.incarnation === world.get(agents, agent)?.row.incarnation;
+      const opensRepository = usesRepository(task) || order?.timeline !== undefined;
+      const isOwn = opensRepository && order?.incarnation === world.get(agents, agent)?.row.incarnation;
       if (!isOwn) return [];
       const tpmKey = task.kind === "drill" ? order?.definition?.template.vm?.tpmKey : undefined;
       const others = [...referencesIn([tpmKey ?? ""], tenant), ...(order?.secrets ?? [])];

@@ -38,7 +38,8 @@ export const JobTask = Schema.Union([
   Schema.Struct({ kind: kind("rollback"), name: SnapshotName }),
   /** From this snapshot: of a whole machine, or `into` a standalone volume. Feature level 6. */
   Schema.Struct({ kind: kind("clone"), name: SnapshotName, into: optional(VolumeId) }),
-  Schema.Struct({ kind: kind("backup") }),
+  /** Only the leader asks for one with `afterRestore`. Feature level 9. */
+  Schema.Struct({ kind: kind("backup"), afterRestore: optional(Schema.Literal(true)) }),
   /**
    * With `upkeep`, the job follows a backup, reads back the policy's `verifyPercent`, and applies the retention rules. Without, it reads
    * all data.
@@ -165,6 +166,10 @@ export const Backup = Schema.Struct({
   madeFor: optional(text(64)),
   /** It does not say whose it is, and is older than the volume's catalog. Feature level 8. */
   isOwnerUnknown: optional(Schema.Boolean),
+  /** It has ended a restore, and the retention rules do not count it. Feature level 9. */
+  isAfterRestore: optional(Schema.Literal(true)),
+  /** A restore has gone back from it, so it is not "the newest" although no later backup exists. Feature level 9. */
+  isLeftBehind: optional(Schema.Literal(true)),
 });
 export type Backup = typeof Backup.Type;
 

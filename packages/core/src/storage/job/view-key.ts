@@ -8,6 +8,7 @@ export type JobOrder = NonNullable<VolumeJobRow["order"]> &
   Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm" | "set"> & {
     /** The cluster's time when the job was ordered. */
     readonly at: number;
+    /** No person has asked for it. */
     readonly scheduled?: true;
     /** Of a verification: the id of the backup that a job has reported last. Level 7. */
     readonly lastBackup?: string;

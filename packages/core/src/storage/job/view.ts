@@ -33,7 +33,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           ...(vm && { vm }),
           // The steps of a restore concern only the leader.
           ...(set !== undefined && !replacesData(task) && { set }),
-          ...(levelSupports(level, "scheduledVolumeJobs") && dueAt !== null && { scheduled: true }),
+          ...(levelSupports(level, "scheduledVolumeJobs") && (dueAt !== null || "afterRestore" in task) && { scheduled: true }),
           ...(levelSupports(level, "backupTools") && task.kind === "verify" && lastBackupOf(world, volume)),
           ...(levelSupports(level, "scopedNames") && usesRepository(task) && fullNameField(world, volume)),
         },

@@ -32,13 +32,6 @@ describe("a lost volume", () => {
     expect(sourceOf(withReplica(150))).toEqual({ kind: "backup", backup: "b200", at: 200 });
   });
 
-  it("says so if its backup undoes a restore", () => {
-    const format = (survivors: Partial<Survivors>) =>
-      formatRecovery({ volume: "db.0.data", name: "db.0.data", source: sourceOf({}, survivors) }, 300);
-    expect(format({ restoredAt: 250 })).toContain("This undoes the restore");
-    expect(format({})).not.toContain("undoes");
-  });
-
   it("names the application's backup that its own is part of", () => {
     const set = { id: "5041aabc", instances: 1, inStep: true };
     const source = sourceOf({}, { backups: [{ id: "8c9d35ec", at: 0, set }] });

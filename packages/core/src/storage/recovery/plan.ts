@@ -4,11 +4,12 @@
  *
  * 1. A current synchronous copy, which loses nothing.
  * 2. The other instances of its group. A member with old data would contradict what it has acknowledged to them.
- * 3. The newer of the replica and the last backup.
+ * 3. The newer of the replica and the newest backup, which is never one that a restore has left behind.
  */
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
+import { findNewest } from "../backup/newest.ts";
 import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
 import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
@@ -18,13 +19,7 @@ export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
   | { readonly kind: "replica"; readonly node: string; readonly at: number }
   /** `set`: the id under which `aether app backup list` shows it. */
-  | {
-      readonly kind: "backup";
-      readonly backup: string;
-      readonly at: number;
-      readonly set?: string;
-      readonly undoesRestore?: true;
-    }
+  | { readonly kind: "backup"; readonly backup: string; readonly at: number; readonly set?: string }
   /** Each way on gives up data that the volume's node may still have, so a person takes it by the volume's name. */
   | { readonly kind: "none"; readonly why: string; readonly command: string };
 
@@ -39,9 +34,7 @@ export interface VolumeRecovery {
 
 export interface Survivors {
   /** Oldest first. */
-  readonly backups: readonly Pick<Backup, "id" | "at" | "set">[];
-  /** As in the volume's catalog. */
-  readonly restoredAt?: number | undefined;
+  readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind">[];
   readonly restorePlan?: RestorePlan | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
@@ -64,7 +57,7 @@ export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRe
 }
 
 function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: Survivors): RecoverySource {
-  const { backups, restoredAt, answeringNodes, hasReadyPeers } = survivors;
+  const { backups, answeringNodes, hasReadyPeers } = survivors;
   const otherCopies = copies.slice(1).filter(({ node }) => answeringNodes.includes(node));
   const current = otherCopies.find(({ state }) => state === "current");
   if (current !== undefined) return { kind: "copy", node: current.node };
@@ -79,22 +72,23 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   const remove = `aether volume remove ${id}`;
   if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
 
-  const backup = backups.at(-1);
+  const backup = findNewest(backups);
   if (replication?.node != null && replication.asOf !== null) {
     const { node, asOf, maxLossMs } = replication;
     const isNewest = asOf >= (backup?.at ?? 0);
     // With `max_loss` the cluster may promote the replica by itself, and a restore would then replace new writes.
     if (answeringNodes.includes(node) && (isNewest || maxLossMs !== null)) return { kind: "replica", node, at: asOf };
-    if (backup === undefined)
+    if (backups.length === 0)
       return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
   }
   if (backup !== undefined)
+    return { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) };
+  const last = backups.at(-1);
+  if (last !== undefined)
     return {
-      kind: "backup",
-      backup: backup.id,
-      at: backup.at,
-      ...(backup.set && { set: backup.set.id }),
-      ...(restoredAt !== undefined && { undoesRestore: true }),
+      kind: "none",
+      why: "each of its backups would undo a restore that was made since; name one, and repeat that restore",
+      command: `aether volume restore ${id} --backup ${last.id}`,
     };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
 }
@@ -123,7 +117,5 @@ export function formatRecovery({ name, source, secrets = [] }: VolumeRecovery, n
   const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
   const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
   const earlier = secrets.map((path) => `; the secret ${path} goes back to its value of that time`).join("");
-  const line = `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost${earlier}`;
-  if (source.kind !== "backup" || source.undoesRestore === undefined) return line;
-  return `${line}. This undoes the restore that was made since: repeat that restore afterwards`;
+  return `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost${earlier}`;
 }

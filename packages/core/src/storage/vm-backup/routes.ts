@@ -66,7 +66,7 @@ export const vmBackupRoutes = routeGroup("vmBackups", "Backups and restores of w
         instance: `${name}.${slot}`,
         repository: backupPolicyOf(world, spec)?.repository?.location ?? null,
         disks,
-        backups: [...new Map(all.map((backup) => [backup.id, backup])).values()].toSorted((a, b) => a.at - b.at),
+        backups: mergeDiskBackups(all),
         nextBackupAt: catalogs.flatMap(({ nextBackupAt }) => nextBackupAt ?? [])[0] ?? null,
         lastDrill: showLastDrill(world, disks),
         nextDrillAt: disks.flatMap(({ volume }) => catalogOf(world, volume).next.drill?.at ?? [])[0] ?? null,
@@ -118,3 +118,11 @@ export const vmBackupRoutes = routeGroup("vmBackups", "Backups and restores of w
     command: (_world, { params, payload }) => commands.OpenVmRepository.unparsed(params.name, payload),
   }),
 });
+
+/** Each disk lists the machine's backups. If a restore has left one behind on only some disks, none is the machine's newest. */
+function mergeDiskBackups(ofDisks: readonly Backup[]): readonly Backup[] {
+  const merged = new Map(ofDisks.map((backup) => [backup.id, backup]));
+  const isDivided = ofDisks.some(({ id, isLeftBehind }) => merged.get(id)?.isLeftBehind !== isLeftBehind);
+  const backups = [...merged.values()].toSorted((a, b) => a.at - b.at);
+  return isDivided ? backups.map((backup) => ({ ...backup, isLeftBehind: true })) : backups;
+}

@@ -1,5 +1,6 @@
 /** The backups that hold all volumes of an application. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { useWorld } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
@@ -18,7 +19,7 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
   const { value } = useWorld<SetsShown>(apiPaths.applicationBackups.list(name), nouns);
   if (value === undefined || value.volumes.length === 0) return null;
   const { backups, leftOut, restoring, undo } = value;
-  const newest = backups.findLast(({ obstacle }) => obstacle === null);
+  const newest = findNewestSet(backups.filter(({ obstacle }) => obstacle === null));
   const backUp = (
     <Action
       label="Back up now"

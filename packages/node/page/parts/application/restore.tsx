@@ -1,5 +1,6 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
 import {
   formatSetRestorePlan,
@@ -61,9 +62,11 @@ async function readPlan({ name, backup, undo }: Props) {
     return { sets, plan, restored: volumes, source: { ...sets.undo, what: "what it held until" } };
   }
   if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
-  const found = sets.backups.findLast(
-    ({ id, madeFor, missing }) => missing.length === 0 && (backup === undefined ? madeFor === undefined : id === backup),
-  );
+  const whole = sets.backups.filter(({ missing }) => missing.length === 0);
+  const own = whole.filter(({ madeFor }) => madeFor === undefined);
+  const found = backup === undefined ? findNewestSet(own) : whole.find(({ id }) => id === backup);
+  if (found === undefined && backup === undefined && own.length > 0)
+    throw failure(explainNoNewest(name), "choose one on the application's page");
   if (found === undefined)
     throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${hint}`);
   if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);

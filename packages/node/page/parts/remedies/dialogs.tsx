@@ -1,6 +1,7 @@
 /** The remedies whose command has a plan, or must first read its subject. Most use the dialog of that subject's own page. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { findNewest } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
@@ -95,7 +96,7 @@ function RestoreVolume({ id, flags }: Call) {
   const catalog = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), ["volume-backup", "volume"]).value;
   if (catalog === undefined) return null;
   if (flags.has("undo")) return <UndoRestore catalog={catalog} />;
-  const newest = catalog.backups.at(-1);
+  const newest = findNewest(catalog.backups);
   return newest && <Restore volume={volume} catalog={catalog} source={`backup ${newest.id}`} />;
 }
 

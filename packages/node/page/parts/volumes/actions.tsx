@@ -2,6 +2,7 @@
 import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
+import { findNewest } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -73,8 +74,8 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
 /** `source` is "snapshot NAME" or "backup ID". Without it the person chooses one. */
 export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
   const { volume: id, snapshots, backups } = catalog;
-  // The first is the default. That is neither a backup with a wrong date, which the catalog lists early, nor what a restore has replaced.
-  const newestAt = backups.at(-1)?.at ?? 0;
+  // The first is the default. That is neither a backup with a wrong date, nor what a restore has replaced or left behind.
+  const newestAt = findNewest(backups)?.at ?? 0;
   const sources = [
     ...snapshots.map(({ name, at, keptUntil }) => [`snapshot ${name}`, at, keptUntil === undefined ? at : 0] as const),
     ...backups.map(({ id: backup, at }) => [`backup ${backup}`, at, at > newestAt ? 0 : at] as const),

@@ -148,6 +148,24 @@ describe("a restore in place", () => {
     expect(disks.map((disk) => showCatalog(m.world, disk).restoredAt)).toEqual([expect.any(Number), expect.any(Number)]);
   });
 
+  it("from an older backup ends with one backup of all disks", async () => {
+    const m = await running({}, 9);
+    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 9 })]);
+    for (const id of [backup, "11111111"]) {
+      await m.order("BackUpVm", "pc.0");
+      await answer(m, made(id));
+      await answer(m, { outcome: {} });
+    }
+    await m.order("RestoreVm", "pc.0", { backup });
+    expect(openJob(m).row.order?.timeline).toEqual(disks.map((volume) => ({ volume, last: "11111111", newest: backup })));
+    await stage(m);
+    await answer(m, { outcome: {} });
+    await m.pass(5_000);
+    expect(openJob(m).row).toMatchObject({ task: { kind: "backup", afterRestore: true }, vm: { disks } });
+    await answer(m, made("22222222"));
+    expect([backupsOn(m).map((ids) => ids.at(-1)), ordered(m)]).toEqual([["22222222", "22222222"], []]);
+  });
+
   it("takes all disks to another node", async () => {
     const m = await running();
     m.add("a2");

@@ -26,11 +26,12 @@ export function requestBackups(
   members: readonly Member[],
   id: string,
   dueAt: number | null,
+  task: JobTask = { kind: "backup" },
 ): readonly DomainEvent[] {
   const paused = members.filter(({ volume }) => resolveBackupPolicy(world, volume).method === "snapshot");
   return members.map((member) => {
     const inStep = paused.length > 1 && paused.includes(member);
-    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member) }, { kind: "backup" }, dueAt);
+    return requestJob(world, member, { id, inStep, ...nodeVolumesField(members, member) }, task, dueAt);
   });
 }
 

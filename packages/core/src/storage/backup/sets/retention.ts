@@ -32,7 +32,10 @@ export function listKeptSets(world: World, volume: string, rules: Rules): readon
     // The parts on absent nodes are retained too.
     const whole = listKnownSets(world, { ...membership, unfilled: absent }).filter(({ missing }) => missing.length === 0);
     const own = whole.filter(({ backups }) => backups.get(volume)?.madeFor === undefined);
-    return [...applyRules(own, rules), ...listLastWithNodes(own, members, absent)].filter(({ backups }) => backups.has(volume));
+    // A set that has ended a restore takes no other's place.
+    const counted = own.filter(({ backups }) => backups.get(volume)?.isAfterRestore !== true);
+    const wanted = [...applyRules(counted, rules), ...own.slice(-1), ...listLastWithNodes(own, members, absent)];
+    return wanted.filter(({ backups }) => backups.has(volume));
   });
   return [...new Set(kept.map(({ id }) => id))];
 }

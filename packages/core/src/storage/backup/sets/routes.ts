@@ -10,6 +10,7 @@ import { noJob } from "../decide.ts";
 import { planRestore } from "../replaced-data.ts";
 import { JobShown } from "../shapes.ts";
 import { showJob } from "../show.ts";
+import { listReplacedBackups } from "../timeline.ts";
 import {
   AcceptPartialRestore,
   BackUpApplication,
@@ -124,11 +125,12 @@ export function showSets(world: World, scope: Scope): SetsShown {
   const withData = listSnapshotMembers(world, scope).members;
   const hold = findHoldOn(world, [...withData, ...unfilled]);
   const ownNames = listDataOwnerNames(world, scope.application, servicesOf(world, scope)[0]?.row.tenant ?? null);
+  const replaced = new Set([...members, ...unfilled].flatMap(({ volume }) => [...listReplacedBackups(world, volume)]));
   return {
     volumes: members.map((member) => showVolume(world, member)),
     ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
-    backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known, ownNames)),
+    backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known, ownNames, replaced)),
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
@@ -136,7 +138,14 @@ export function showSets(world: World, scope: Scope): SetsShown {
   };
 }
 
-function showSet(world: World, scope: Scope, known: KnownSet, ownNames: readonly string[]): SetShown {
+function showSet(
+  world: World,
+  scope: Scope,
+  known: KnownSet,
+  ownNames: readonly string[],
+  replacedBackups: ReadonlySet<string>,
+): SetShown {
+  const replaced = [...known.backups].flatMap(([volume, backup]) => (replacedBackups.has(backup.id) ? volume : []));
   const { id, at, missing } = known;
   const backups = [...known.backups.values()];
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
@@ -149,6 +158,7 @@ function showSet(world: World, scope: Scope, known: KnownSet, ownNames: readonly
     oneMoment: isAlone || backups.every(({ set }) => set?.inStep === true),
     volumes: Array.from(known.backups, ([volume, backup]) => ({ volume, backup: backup.id, consistency: backup.consistency })),
     missing,
+    ...(replaced.length > 0 && { replaced }),
     obstacle: showObstacle(backupRefusal(world, scope, known, id)),
   };
 }

@@ -22,6 +22,8 @@ export const SetShown = named(
     volumes: Schema.Array(Schema.Struct({ volume: Text, backup: Text, consistency: Consistency })),
     /** The volumes that it lacks. Only a backup that lacks none can be restored. */
     missing: Schema.Array(Text),
+    /** The volumes whose data a restore has replaced since. With any, it is not "the newest". Absent if there are none. */
+    replaced: Schema.optionalKey(Schema.Array(Text)),
     /** Why it cannot be restored as things are. */
     obstacle: Obstacle,
   }),

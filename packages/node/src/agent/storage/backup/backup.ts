@@ -21,6 +21,7 @@ import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
+import { afterRestoreTags } from "./after-restore.ts";
 import { takeSnapshot } from "./snapshots.ts";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { takeSnapshotInStep } from "./set-snapshot.ts";
@@ -174,6 +175,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     `job=${job.id}`,
     `consistency=${consistency}`,
     ...ownerTags(job.order),
+    ...afterRestoreTags(job.order),
     ...setTags(set, fullName),
     ...(await packSecrets(job, restic)),
   ].flatMap((tag) => ["--tag", tag]);

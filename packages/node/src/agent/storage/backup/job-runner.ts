@@ -37,6 +37,7 @@ import { Restic } from "./restic.ts";
 import { read } from "./read.ts";
 import { ReaderSlot } from "./reader.ts";
 import { reclaim } from "./reclaim.ts";
+import { noteRestore } from "./restore-notes.ts";
 import { restorePaths } from "./restore-paths.ts";
 import { empty, restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
@@ -174,6 +175,10 @@ export class JobRunner {
       job.signal.throwIfAborted();
       await this.#save({});
       await (job.order.vm === undefined ? carryOut(job) : carryOutOnMachine(job));
+      // The data is replaced, also if the repository takes no note. The job's row and the next backup say the same.
+      await noteRestore(job).catch((error: unknown) =>
+        this.#ports.log.warn("restore-not-noted", { job: this.#id, why: reasonOf(error) }),
+      );
       // If the node held the volume's replica before the restore, that copy is obsolete now.
       for (const { volume } of arrivingBy(job.order))
         await removeTree(replicaFolder(volumeFolder(this.#ports.folder.path, volume)));

@@ -19,6 +19,7 @@ type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owne
 
 export interface Claimed extends Stored {
   readonly ownership: "own" | "unknown" | "foreign";
+  readonly isLeftBehind?: true;
 }
 
 export function ownerTags({ owner, vm }: JobOrder): readonly string[] {

@@ -1,11 +1,13 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
 import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
+import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
 import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
 import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, type Claimed } from "./ownership.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
+import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
 
 const recentMs = 24 * 3_600_000;
 /** A schedule of every few minutes must not fill the repository. */
@@ -19,7 +21,7 @@ export async function list(job: Job, from: string): Promise<void> {
   if (found === null && job.order.owner !== undefined) job.outcome.isRepositoryMissing = true;
   const all = found ?? [];
   const claimed = claimBackups(job.order, all, from);
-  job.outcome.backups = listed(claimed.filter(({ ownership }) => ownership !== "foreign"));
+  job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
   if (job.order.owner !== undefined) {
     job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
     const missedSets = listMissedSets(job.order, all, from);
@@ -50,7 +52,18 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
     const recent = recentBackupsRule(job.order, stored);
     if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, ...recent, "--prune"]);
   }
-  job.outcome.backups = listed(backupsFor(job.order, await restic.list(), from));
+  const found = await restic.list();
+  const all = isUpkeep && rules.length > 0 ? await forgetSpent(job.order, restic, found, from) : found;
+  job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
+}
+
+/** Forgets what restores have added and nothing needs any more, and resolves with the rest. The next upkeep prunes the data. */
+async function forgetSpent(order: JobOrder, restic: Restic, all: readonly Stored[], from: string): Promise<readonly Stored[]> {
+  const backups = backupsFor(order, all, from);
+  const removable = backups.filter((each) => each.tags.get("cluster") === order.cluster && isRemovable(order, each));
+  const spent = [...listSpentBackups(order, removable), ...listSpentNotes(order, all, backups.at(-1))].map(({ id }) => id);
+  if (spent.length > 0) await restic.run(["forget", ...spent]);
+  return all.filter(({ id }) => !spent.includes(id));
 }
 
 /**
@@ -67,7 +80,7 @@ function recentBackupsRule({ policy, at }: JobOrder, stored: readonly Stored[]):
  * The options of `restic forget` that say which backups the rules apply to, or null for none. The rules go by dates, so a backup that is
  * dated in the future would count as the newest for ever, and push out good ones. It is left out, and stays. The last backup that a job
  * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names.
- * The backups of the id's earlier holders are left out too.
+ * The backups of the id's earlier holders are left out too, and so are those that have ended restores.
  */
 function retentionScope(order: JobOrder, stored: readonly Stored[], from: string): readonly string[] | null {
   const { cluster, at, lastBackup, keptSets = [] } = order;
@@ -76,7 +89,9 @@ function retentionScope(order: JobOrder, stored: readonly Stored[], from: string
     backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
   const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
   const protection = [...jobTagsOf(last), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
-  const removable = claimBackups(order, ours, from).filter((backup) => backup.at <= at && isRemovable(order, backup));
+  const removable = claimBackups(order, ours, from).filter(
+    (backup) => backup.at <= at && isRemovable(order, backup) && !isAfterRestore(backup),
+  );
   if (removable.length === ours.length) return ["--tag", `cluster=${cluster}`, ...protection];
   const removableIds = new Set(removable.map(({ id }) => id));
   const spared = new Set(jobTagsOf(ours.filter(({ id }) => !removableIds.has(id))));
@@ -100,6 +115,8 @@ export const listed = (stored: readonly Claimed[]) =>
     const labels = {
       ...setLabelOf(each),
       ...(machine && { machine }),
+      ...(isAfterRestore(each) && { isAfterRestore: true as const }),
+      ...(each.isLeftBehind && { isLeftBehind: each.isLeftBehind }),
       ...(each.ownership === "unknown" && { isOwnerUnknown: true }),
       ...(each.ownership === "foreign" && { madeFor: applicationOf(each)?.slice(0, 64).toWellFormed() ?? "" }),
     };

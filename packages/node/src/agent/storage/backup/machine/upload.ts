@@ -1,4 +1,5 @@
 /** Stores a machine's tree with restic, and makes sure that restic has read no placeholder. */
+import { afterRestoreTags } from "../after-restore.ts";
 import { forgetAttempts } from "../backup.ts";
 import { hostOf, type Job } from "../job.ts";
 import { asCount, parseMessage, shortId } from "../restic-output.ts";
@@ -38,7 +39,7 @@ export class Upload {
 
   async finish(tags: readonly string[]): Promise<{ id: string; bytes: number; addedBytes: number }> {
     const { vm, tenant } = this.#job.order;
-    const stored = await this.#store(hostOf(vm?.instance ?? "", tenant), tags);
+    const stored = await this.#store(hostOf(vm?.instance ?? "", tenant), [...tags, ...afterRestoreTags(this.#job.order)]);
     // The next backup removes them otherwise.
     if (this.#partials.length > 0) await this.#restic.run(["forget", ...this.#partials]).catch(() => undefined);
     return { ...stored, addedBytes: this.#addedBytes };

@@ -1,0 +1,19 @@
+/** Which backup "the newest" is, in lists that timeline.ts has marked. This file loads no schema, so the dashboard can import it. */
+import type { Backup } from "../job/shapes.ts";
+import type { SetShown } from "./sets/shapes.ts";
+
+/** `backups` are oldest first. */
+export const findNewest = <Listed extends Pick<Backup, "isLeftBehind">>(backups: readonly Listed[]): Listed | undefined =>
+  backups.findLast(({ isLeftBehind }) => isLeftBehind !== true);
+
+/**
+ * The newest of these sets, which are oldest first. There is none if a restore has replaced only some volumes of that set: the set would
+ * undo the restore, and an earlier one would lose the later data of the other volumes.
+ */
+export function findNewestSet<Shown extends Pick<SetShown, "volumes" | "replaced">>(sets: readonly Shown[]): Shown | undefined {
+  const newest = sets.findLast(({ volumes, replaced }) => replaced === undefined || replaced.length < volumes.length);
+  return newest?.replaced === undefined ? newest : undefined;
+}
+
+/** Why `name` has backups, and no newest one. */
+export const explainNoNewest = (name: string): string => `each backup of ${name} would undo a restore that was made since`;
