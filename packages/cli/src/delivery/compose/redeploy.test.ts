@@ -291,3 +291,15 @@ it("a variable that is not set is named once, unless it may be a part of a passw
   const { told } = await deployWeb('environment: { A: "${DB_PASSW}", B: "x${DB_PASSW}", C: "pa$HUSH", D: "pa${hUsh}" }', {});
   expect(told.match(/set \w+ in .env/g)).toEqual(["set DB_PASSW in .env", "set it in .env", "set it in .env"]);
 });
+
+it("an external volume starts empty only with consent, which it needs once", async () => {
+  const files = {
+    "compose.yaml": "services:\n  web: { image: web, volumes: [data:/data] }\nvolumes: { data: { external: true } }\n",
+  };
+  const first = await deployWeb("", { state: "purged" }, files);
+  await expect(first.confirm(false)).rejects.toMatchObject({ hint: expect.stringContaining("--start-empty") as string });
+  await (await deployWeb("", { state: "purged" }, files, "start-empty")).confirm(false);
+  const later = await deployWeb("", { volumes: { data: 4_096 } }, files);
+  await later.confirm(false);
+  expect(later.told).not.toContain("external");
+});

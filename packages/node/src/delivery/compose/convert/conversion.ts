@@ -34,7 +34,7 @@ export interface WantedSecret {
   readonly about?: string;
 }
 
-/** A bound file or folder with content, whose volume would be new and empty. */
+/** An external volume, or a bound file or folder with content, whose volume would be new and empty. */
 export interface EmptiedFolder {
   readonly folder: string;
   /** Why it is not uploaded. */

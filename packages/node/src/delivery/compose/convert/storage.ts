@@ -329,7 +329,13 @@ export class Storage {
     const markAsRead = this.#conversion.open(declaration, "volume");
     const overrides = overridesOf(declaration);
     for (const key of ignoredVolumeKeys(declaration, overrides)) markAsRead(key);
-    if (isTrue(markAsRead("external")) && !locatesData(overrides)) {
+    const isStored = this.#destination.volumes.some((stored) => stored.name === (overrides["name"] ?? toName(name, "volume")));
+    // Compose refuses to make an external volume, because its data exists already.
+    if (isTrue(markAsRead("external")) && !locatesData(overrides) && !("from" in overrides) && !isStored) {
+      this.#conversion.emptied.set(name, {
+        folder: `the volume ${name}`,
+        why: "it is external, and its data is on the Docker host",
+      });
       const message = `the external volume ${name} becomes a new volume of this project`;
       this.#conversion.note("changed", declaration.place, message, `to bring its data: aether import data ${this.#application}`);
     }
