@@ -1,11 +1,19 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { request } from "../data/api.ts";
 import { aether } from "../text/command.ts";
 import type { Verb } from "../text/steering.ts";
 import { Action, Field } from "./action.tsx";
+import type { Answers } from "./form.tsx";
+import { requireConsent, StakesOf } from "./stakes.tsx";
 
 /** The buttons for `verbs`. "Roll back" and "Complete" ask first, because they stop instances. The others act at the first click. */
 export function Steering({ id, verbs }: { readonly id: string; readonly verbs: readonly Verb[] }) {
   const paths = apiPaths.deployments;
+  const rollbacks = [{ type: "RollBackDeployment", id }];
+  const rollBack = async (answers: Answers): Promise<void> => {
+    const consent = await requireConsent(rollbacks, answers);
+    await request(paths.rollback(id), { method: "POST", body: { reason: answers["reason"], ...consent } });
+  };
   return (
     <>
       {verbs.includes("pause") && (
@@ -17,15 +25,16 @@ export function Steering({ id, verbs }: { readonly id: string; readonly verbs: r
       {verbs.includes("rollback") && (
         <Action
           label="Roll back"
-          command={({ reason }) => aether`app cancel ${id} --reason ${reason}`}
+          command={({ reason, agreed }) => aether`app cancel ${id} --reason ${reason} --confirm-volume ${agreed}`}
           path={paths.rollback(id)}
-          body={(answers) => answers}
+          run={rollBack}
           kind="danger"
           question={`Roll back ${id}?`}
           done={`${id} is being rolled back.`}
         >
           <p>All traffic returns to the stable version, and the candidate's instances are stopped.</p>
           <Field label="Reason, for the log" name="reason" />
+          <StakesOf commands={rollbacks} />
         </Action>
       )}
       {verbs.includes("promote") && (

@@ -12,6 +12,9 @@ import { connectContext, resolveContext } from "../../base/context/connection.ts
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
 import { refuseWithoutSpare } from "../../base/members/restart-members.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { askForConsent, confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
+import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -91,6 +94,7 @@ const withContext = (call: Invocation, name: string): Invocation => ({
 
 interface Applied {
   readonly changes: readonly Difference[];
+  readonly stakes?: Stakes | undefined;
   /** The index of the entry that set the cluster's present configuration; 0 if it is still that of the bootstrap. */
   readonly index: number;
   readonly restarted: readonly string[];
@@ -117,7 +121,10 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
     await (await import("../hosts/route-change.ts")).refuseBrokenRoutes(plan.hosts, cluster.configuration, connection.api, shell);
   if (changes.some(({ change }) => change === "machines")) await warnOfCloudChecks(a, cluster.featureLevel);
   if (plan.cloud !== null) await (await import("./load-balancer.ts")).checkNewLoadBalancer(a);
-  if (call.switched("dry-run")) return { changes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
+  const stakes = await readBackupStakes(a, changes, configurationIndex);
+  shell.err(stakesText(stakes));
+  if (call.switched("dry-run"))
+    return { changes, stakes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
   // Another size is only shown. Changing it is for `aether cluster scale`.
   const wanted = changes.filter(({ change }) => change !== "scale");
   // An older member would ignore the section.
@@ -133,6 +140,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
       hint,
     );
   }
+  const consent = await askForConsent(shell, stakes, confirmedVolumes(call));
   if (wanted.length + waiting.length > 0) await confirmChanges(a, call, wanted, waiting);
   if (restartsMembers(wanted, waiting)) await refuseWithoutSpare({ connection, home: shell.home });
   if ((await clientOf(connection.api).cluster.get()).configurationIndex !== cluster.configurationIndex)
@@ -141,7 +149,13 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
       "somebody else has changed the configuration meanwhile",
       "run this again to see the new difference",
     );
-  return { changes, ...(await carryOut(a, cluster, wanted)) };
+  return { changes, stakes, ...(await carryOut({ ...a, consent }, cluster, wanted)) };
+}
+
+async function readBackupStakes(a: Applying, changes: readonly Difference[], replaces: number): Promise<Stakes | undefined> {
+  if (!changes.some(({ key }) => key.startsWith("volume_backup."))) return undefined;
+  const { name, configuration } = a.plan;
+  return readStakes(a.connection.api, ConfigureCluster.unparsed(name, { configuration, replaces }));
 }
 
 async function carryOut(
@@ -260,8 +274,12 @@ async function configure(
 }
 
 /** Resolves with the index of the entry that the configuration is from now. */
-async function send({ connection, plan, withinMs }: Applying, configuration: unknown, replaces: number): Promise<number> {
-  const body = ConfigureCluster.of(plan.name, { configuration, replaces });
+async function send(
+  { connection, plan, withinMs, consent }: Applying,
+  configuration: unknown,
+  replaces: number,
+): Promise<number> {
+  const body = ConfigureCluster.of(plan.name, { configuration, replaces, ...consent });
   const options = once({ body, timeoutMs: withinMs });
   const { changed, index } = await clientOf(connection.api).cluster.command(options);
   return changed ? index : replaces;

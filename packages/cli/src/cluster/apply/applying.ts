@@ -1,4 +1,5 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
+import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
@@ -13,6 +14,8 @@ export interface Applying {
   readonly secrets: KnownSecrets;
   readonly withinMs: number;
   readonly say: (text: string) => void;
+  /** To the backups that a changed `[volume_backup]` deletes. */
+  readonly consent?: Consent;
 }
 
 const askMs = 2_000;

@@ -81,6 +81,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       { name: "dry-run", kind: "switch", about: "print what differs; change nothing" },
       { name: "skip-route-check", kind: "switch", about: "on hosts: do not try changed routes first" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      confirmVolume,
       timeout("longest wait for one member (2m)"),
     ],
     outputs: tableAndJson,

@@ -1,7 +1,7 @@
-import { clientOf, once } from "../../base/context/api.ts";
-import { readAllStakes } from "../../base/placement/stakes.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { readAllStakes, readStakes } from "../../base/placement/stakes.ts";
 import { typedArgument, type Run } from "../../base/terminal/command.ts";
-import { stakesText } from "../../base/terminal/confirm-stakes.ts";
+import { askForConsent, confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -9,6 +9,7 @@ import { followUntil } from "./follow.ts";
 import { readServices, serviceOf, servicesNamed, withApplications } from "./targets.ts";
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { listUsersFirst, readSharedStakesOrWarn } from "./removal.ts";
 
@@ -32,9 +33,11 @@ export const run: Run = (call, shell) =>
     const shared = mayShareVolumes ? await readSharedStakesOrWarn(api, named[0]!.application, shell) : [];
     const unlisted = shared.filter((stake) => volumes.every(({ volume }) => volume !== stake.volume));
     // The question below says what stops serving.
-    shell.err(stakesText({ volumes: [...volumes, ...unlisted], serving: [] }));
+    const stakes = { volumes: [...volumes, ...unlisted].filter((stake) => !isWhole || !losesBackups(stake)), serving: [] };
+    shell.err(stakesText(stakes));
+    if (!isWhole) await askForConsent(shell, stakes, confirmedVolumes(call));
     await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
-    for (const service of listUsersFirst(named)) await clientOf(api).applications.remove(service, once());
+    for (const service of listUsersFirst(named)) await removeService(api, service);
     const state = call.switched("detach")
       ? "being removed"
       : await followUntil(
@@ -50,3 +53,12 @@ export const run: Run = (call, shell) =>
     printResult(call, shell, { name, services, state }, `${name} is ${state}`);
     return exit.done;
   });
+
+const losesBackups = ({ effect }: VolumeAtStake): boolean => effect === "loses-backups";
+
+/** A shared volume may come under the policy of another service. The person has agreed to that, or the other service goes next. */
+async function removeService(api: Api, service: string): Promise<void> {
+  const { volumes } = await readStakes(api, RemoveService.unparsed(service, {}));
+  const ids = volumes.filter(losesBackups).map(({ volume }) => volume);
+  await clientOf(api).applications.remove(service, once({ query: ids.length === 0 ? {} : { confirmVolumes: ids.join(",") } }));
+}

@@ -25,8 +25,8 @@ export const run: Run = (call, shell) =>
     if (open.length > 0 && to === undefined) {
       const cancelled = ofOneApplication(open, call);
       const rollbacks = cancelled.map(({ id }) => RollBackDeployment.unparsed(id, {}));
-      await confirmStakes(shell, await readAllStakes(api, rollbacks), []);
-      for (const { id } of cancelled) await clientOf(api).deployments.rollback(id, once({ body: {} }));
+      const body = await confirmStakes(shell, await readAllStakes(api, rollbacks), confirmedVolumes(call));
+      for (const { id } of cancelled) await clientOf(api).deployments.rollback(id, once({ body }));
       return followToConclusion(
         following,
         open.map(({ id }) => id),

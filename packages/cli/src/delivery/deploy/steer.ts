@@ -1,6 +1,9 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
 import { clientOf, once } from "../../base/context/api.ts";
+import { readAllStakes } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { followToConclusion, type Goal } from "./follow.ts";
 import { deploymentsNamed, ofOneApplication, withApplications } from "./targets.ts";
 
@@ -12,7 +15,9 @@ export const run: Run = (call, shell) =>
     const { api } = connection;
     const verb = call.command.path[1] === "cancel" ? "rollback" : (call.command.path[1] as Verb);
     const all = ofOneApplication(await deploymentsNamed(api, call.args["name"]), call);
+    const rollbacks = verb === "rollback" ? all.map(({ id }) => RollBackDeployment.unparsed(id, {})) : [];
     const body = {
+      ...(verb === "rollback" && (await confirmStakes(shell, await readAllStakes(api, rollbacks), confirmedVolumes(call)))),
       reason: call.text("reason"),
       ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
     };

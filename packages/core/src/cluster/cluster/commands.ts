@@ -13,6 +13,7 @@ import {
   Size,
   Timestamp,
 } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/consent/commands.ts";
 import { sizeMax } from "../../kernel/grammar.ts";
 import { checkpoint, leader, refusal } from "./events.ts";
 
@@ -46,7 +47,7 @@ export const MarkClusterReady = defineCommand({ ...operator, type: "MarkClusterR
 export const ConfigureCluster = defineCommand({
   ...operator,
   type: "ConfigureCluster",
-  fields: { configuration: Json, replaces: Schema.Int },
+  fields: { configuration: Json, replaces: Schema.Int, ...consentFields },
 });
 /** Answer `ScaleAnswer`. A smaller size is intent only: drain and shut nodes down to get there. */
 export const ScaleCluster = defineCommand({ ...operator, type: "ScaleCluster", fields: { size: Size } });

@@ -52,7 +52,7 @@ export const ScaleService = defineCommand({
 });
 /** Deploys an earlier release with the fast plan. Answer: `{deployment}`. */
 export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
-export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: {} });
+export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: consentFields });
 /** Each of these is answered with `{warnings}`. Feature level 7. */
 export const StopApplication = defineCommand({ ...operator, type: "StopApplication", id: Name, fields: {} });
 export const StartApplication = defineCommand({ ...operator, type: "StartApplication", id: Name, fields: {} });

@@ -10,6 +10,7 @@ import { consistency, Count, listQuery, named, nextPage, Written, writtenWith } 
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
+import { consentTo } from "../../storage/consent/commands.ts";
 import * as commands from "./commands.ts";
 import { noService } from "./service-rules.ts";
 import { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown } from "./shapes.ts";
@@ -98,7 +99,9 @@ export const applicationRoutes = routeGroup("applications", "The services that b
     path: "/v1/app-services/{name}",
     summary: "Drain a service and remove it; its volumes stay",
     params: byName,
-    command: (_world, { params }) => commands.RemoveService.unparsed(params.name, {}),
+    query: { confirmVolumes: Schema.optionalKey(Schema.String) },
+    command: (_world, { params, query }) =>
+      commands.RemoveService.unparsed(params.name, { ...consentTo(query.confirmVolumes?.split(",") ?? []) }),
   }),
 });
 
@@ -163,6 +166,13 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
   }),
   pause: steeringRoute("pause", "Stay at the current split", steering.PauseDeployment),
   resume: steeringRoute("resume", "Go on after a pause, or observe the stage again", steering.ResumeDeployment),
-  rollback: steeringRoute("rollback", "Return the traffic, then stop the candidate", steering.RollBackDeployment),
+  rollback: route({
+    ...write,
+    path: "/v1/deployments/{id}/rollback",
+    summary: "Return the traffic, then stop the candidate",
+    params: byId,
+    payload: Schema.Struct(steering.rollBackFields),
+    command: (_world, { params, payload }) => steering.RollBackDeployment.unparsed(params.id, payload),
+  }),
   complete: steeringRoute("complete", "End the hold, and stop the old instances", steering.CompleteDeployment),
 });

@@ -9,6 +9,7 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
+import { backupLossRefusal } from "../data-guard/guard.ts";
 import { findStakes, touchedBy } from "../data-guard/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
@@ -95,6 +96,8 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   // A refused plan may name another tenant's application, whose volumes are not the caller's to know of.
   const undeclared = attempt.faults.length > 0 ? [] : listUndeclared(world, request, context.actor);
   const stakes = findStakes({ before: world, after: attempt.draft, touched: touchedBy(registry, events), undeclared });
+  const backupLoss = backupLossRefusal(world, context.actor, stakes);
+  if (backupLoss !== null) attempt.fault(null, backupLoss);
   const plan = {
     revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
     changes,

@@ -1,4 +1,5 @@
 /** What some commands would put at stake, without writing anything. Dry runs and dialogs ask here before they send the command. */
+import { ConfigureCluster } from "../../cluster/cluster/commands.ts";
 import {
   DeployApplication,
   RemoveService,
@@ -28,6 +29,7 @@ const previewed: readonly string[] = [
   RollBackDeployment,
   DeleteVolume,
   StartWorkloadInstance,
+  ConfigureCluster,
 ].map(({ type }) => type);
 
 /** `uploads`: digests that count as artifacts of the cluster. It answers with the command's refusal, if its rule has one. */

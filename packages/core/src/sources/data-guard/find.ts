@@ -4,7 +4,7 @@
  * It compares the world before and after the change, so it needs no list of commands. Its cost is that of the things which the change
  * touches. It is in `delivery` because a service's volumes are those of its release, before any workload has that spec.
  */
-import { supports } from "../../cluster/cluster/state.ts";
+import { clusters, supports } from "../../cluster/cluster/state.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
@@ -26,6 +26,7 @@ import { services } from "../../delivery/application/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { routings } from "../../delivery/routing/state.ts";
+import { findShorterRetention } from "./backups.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
 import { adviseRename, findRenamedOwners, undoesRename } from "./renames.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
@@ -49,7 +50,7 @@ interface Comparison {
 }
 
 /** A change of other tables puts nothing at stake. */
-const tables = [workloads, services, deployments, volumes, routings] as readonly Table<never>[] as readonly Table[];
+const tables = [workloads, services, deployments, volumes, routings, clusters] as readonly Table<never>[] as readonly Table[];
 const tableNames = new Set(tables.map(({ name }) => name));
 
 /** New volumes are listed for so many instances of a workload. The others start empty in the same way. */
@@ -60,7 +61,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   const volumeIds = new Set<string>();
   for (const { noun, id } of touched) {
     if (noun === volumes.name) volumeIds.add(id);
-    else if (tableNames.has(noun)) names.add(noun === deployments.name ? serviceOf(id) : id);
+    else if (tableNames.has(noun) && noun !== clusters.name) names.add(noun === deployments.name ? serviceOf(id) : id);
   }
   for (const name of names) for (const { id } of before.by(volumes, "workload", name)) volumeIds.add(id);
   const claims = [...names].toSorted().map((name) => ({ old: claimOf(before, name), next: claimOf(after, name) }));
@@ -81,7 +82,11 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   ];
   // A volume is listed once, with the gravest of its effects, which is the first.
   const once = [...Map.groupBy(found, ({ volume }) => volume).values()].flatMap((same) => same.slice(0, 1));
-  return { volumes: once.toSorted(byEffectAndId), serving: claims.flatMap(({ old, next }) => findServing(old, next)) };
+  // Its backups are listed besides, since what a command's own words say of its data does not cover them.
+  const bothSides = claims.flatMap(({ old, next }) => [old ?? [], next ?? []].flat());
+  const backups = findShorterRetention(before, after, bothSides, comparison.nameVolume);
+  const all = [...once, ...backups.filter(({ volume }) => !isDoomed(after, volume))];
+  return { volumes: all.toSorted(byEffectAndId), serving: claims.flatMap(({ old, next }) => findServing(old, next)) };
 }
 
 /** The stakes of writing these events. */

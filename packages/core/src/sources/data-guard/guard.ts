@@ -2,15 +2,17 @@
  * The one guard of data (docs/internals/storage/data-at-stake.md). It follows every command of the registry, and looks at the events
  * that the command's rule has decided. So no rule has to call it, and a new command cannot forget it.
  *
- * Invariant: no entry deletes, strands or hands over a volume with data unless a person's command has named that volume, in its own words
+ * Invariant: no entry deletes, strands or hands over a volume with data, or shortens the life of its backups, unless a person's command has named that volume, in its own words
  * or in `confirmVolumes`.
  */
 import { ApplyRestore } from "../../cluster/restoration/commands.ts";
 import { withRestored } from "../../cluster/restoration/expand.ts";
 import { isExpiredOwner } from "../../delivery/copies/expiry.ts";
 import { findStakesOfEvents } from "./find.ts";
-import { reject, type Command, type DecideContext, type Decision } from "../../kernel/command.ts";
-import type { DomainEvent } from "../../kernel/event.ts";
+import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Consent } from "../../storage/consent/commands.ts";
@@ -36,13 +38,24 @@ export function guardData({ world, command, context, decision, registry }: Propo
   const events = withRestored(registry, world, decision.events);
   if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
   const stakes = findStakesOfCommand(registry, world, command, events, context);
-  const refusal = consentRefusal(stakes, (command as Consent).confirmVolumes);
+  const refusal = backupLossRefusal(world, context.actor, stakes) ?? consentRefusal(stakes, (command as Consent).confirmVolumes);
   if (refusal !== null) return refusal;
   const records = [...endRecords(world, command, stakes), ...renameRestoredRecords(world, events)];
   // A restore may have recorded the new owner already. Ending that record would take the name from an application's volume.
   const recorded = new Set(events.filter(({ type }) => type === VolumeKeptFor.type).map(({ id }) => id));
   const renames = command.type === ApplyRestore.type ? renameRemovedServices(world, events) : [];
   return { ...decision, events: [...decision.events, ...records.filter(({ id }) => !recorded.has(id)), ...renames] };
+}
+
+/** Backups are the way back from whatever one leaked credential does. So only an operator of the whole cluster may shorten their life. */
+export function backupLossRefusal(world: World, actor: Identity, stakes: Stakes): Rejection | null {
+  const lost = stakes.volumes.find(({ effect }) => effect === "loses-backups");
+  if (lost === undefined || (scopeOfCaller(world, actor) ?? tenantOf(actor)) === undefined) return null;
+  return reject(
+    "forbidden",
+    `your access does not let you delete backups, and ${formatVolumeAtStake(lost)}`,
+    "an operator of the whole cluster can make this change once",
+  );
 }
 
 export function findStakesOfCommand(

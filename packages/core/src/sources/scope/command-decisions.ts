@@ -52,6 +52,11 @@ const ofApplication: Admit = ({ world, command: { id } }, scope) =>
 const ofService: Admit = ({ world, command: { id } }, scope) =>
   ownsPart(world, scope, stemOf(id)) ? null : reject("not_found", `your applications have no ${id}`, "see: aether app list");
 
+/** The holder could not undo an empty start, because that takes a restore. */
+const ofStart: Admit = (request, scope) =>
+  ofService(request, scope) ??
+  (request.command["empty"] === true ? outsideScope(scope, `emptying the volumes of ${request.command.id}`) : null);
+
 const ofSecret: Admit = ({ registry, world, command: { id } }, scope) =>
   isOwnSecret(registry, world, scope, id) ? null : secretRefusal(scope, id);
 
@@ -114,7 +119,8 @@ export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
     RestartService,
     SetRoutingMaintenance,
   ]),
-  ...each(ofService, [StopWorkloadInstance, StartWorkloadInstance, RestartWorkloadInstance]),
+  ...each(ofService, [StopWorkloadInstance, RestartWorkloadInstance]),
+  ...each(ofStart, [StartWorkloadInstance]),
   ...each(ofService, [PromoteDeployment, PauseDeployment, ResumeDeployment, RollBackDeployment, CompleteDeployment]),
   ...each(ofSecret, [SetSecret]),
   ...each(ofOffer, [OfferSecret]),

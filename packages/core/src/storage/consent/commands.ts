@@ -39,6 +39,7 @@ const VolumeAtStake = Schema.Struct({
   renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
   isSetAside: Schema.optionalKey(Schema.Boolean),
+  backups: Schema.optionalKey(Schema.Struct({ reason: Text, count: Count, oldestAt: Count })),
 });
 
 export const StakesShape = named(

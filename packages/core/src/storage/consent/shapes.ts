@@ -3,9 +3,10 @@
 /**
  * `deleted`: its data is destroyed. `unused`: it keeps its data, but nothing mounts it any more. `empty`: it does not exist yet, and an
  * instance will start on it without data. `handed-over`: another application or workload gets its data. `left-behind`: its node leaves the
- * cluster, and nothing erases that disk. `emptied`: its data is replaced with none, and kept for a day.
+ * cluster, and nothing erases that disk. `emptied`: its data is replaced with none, and kept for a day. `loses-backups`: the
+ * retention rules delete its backups sooner than they would have.
  */
-export const volumeEffects = ["deleted", "unused", "handed-over", "empty", "left-behind", "emptied"] as const;
+export const volumeEffects = ["deleted", "unused", "handed-over", "empty", "left-behind", "emptied", "loses-backups"] as const;
 export type VolumeEffect = (typeof volumeEffects)[number];
 
 export interface VolumeAtStake {
@@ -33,6 +34,8 @@ export interface VolumeAtStake {
   readonly copiesOn?: readonly string[];
   /** Of a disk that is given up: the volume goes on elsewhere, and only the data that a failover has left on `node` is deleted. */
   readonly isSetAside?: boolean;
+  /** Of `loses-backups`: why, and the backups that it has now. */
+  readonly backups?: { readonly reason: string; readonly count: number; readonly oldestAt: number };
 }
 
 /** A service or workload that stops, or one that goes on and loses `routes`. */

@@ -14,10 +14,12 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 ];
 
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
-  const { owner, insteadOf } = stake;
+  const { owner, insteadOf, backups } = stake;
   const volume = stake.fullName ?? stake.volume;
   if (stake.isSetAside === true)
     return `the last writes to volume ${volume} before its failover are deleted; only ${stake.node} has them`;
+  if (backups !== undefined)
+    return `volume ${volume} loses backups sooner: ${backups.reason} (it has ${backups.count}, the oldest of ${minuteText(backups.oldestAt)})`;
   switch (stake.effect) {
     case "deleted":
       return `volume ${volume} is deleted (${formatData(stake)})`;
@@ -51,6 +53,8 @@ export function formatServingAtStake({ name, stops, routes }: ServingAtStake): s
 export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   const handedOver = volumes.find(({ effect }) => effect === "handed-over");
   if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
+  if (volumes.some(({ effect }) => effect === "loses-backups"))
+    return ["to keep the backups, leave the rules and the schedule as they were, or write keep_all = true"];
   const aside = volumes.find(({ isSetAside }) => isSetAside === true);
   if (aside !== undefined)
     return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${aside.volume}`];
@@ -68,7 +72,7 @@ const isOfFurtherInstance = ({ volume, insteadOf }: VolumeAtStake): boolean => v
 
 /** "--confirm-volume a,b". */
 export const formatConfirmFlag = (volumes: readonly VolumeAtStake[]): string =>
-  `--confirm-volume ${volumes.map(({ volume }) => volume).join(",")}`;
+  `--confirm-volume ${[...new Set(volumes.map(({ volume }) => volume))].join(",")}`;
 
 /** Null if `confirmed` names every volume that needs consent. */
 export function consentRefusal(stakes: Stakes, confirmed: readonly string[] = []): Rejection | null {

@@ -47,3 +47,6 @@ export const deadHostsMax = 8;
 export const asideTimePattern = /^\d{8}T\d{6}\.\d{3}Z$/;
 /** That time ends the data's name on every driver. Undefined for other leftovers, such as a former replica's copy. */
 export const asideTimeOf = (name: string): string | undefined => asideTimePattern.exec(name.split(/[-+]/).at(-1) ?? "")?.[0];
+
+/** What stays where a policy has no `keep_last`. The count is limited, because a schedule of every few minutes must not fill the repository. */
+export const recentBackups = { withinMs: 24 * 3_600_000, countMax: 10 } as const;

@@ -1,5 +1,12 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
-import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import {
+  allDisksOf,
+  backupsListedMax,
+  isAllDisks,
+  othersMax,
+  recentBackups,
+  volumeIdPattern,
+} from "@aether/core/internal/storage/job/limits";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
 import { hostOf, type Job } from "./job.ts";
@@ -8,10 +15,6 @@ import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, t
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
 import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
-
-const recentMs = 24 * 3_600_000;
-/** A schedule of every few minutes must not fill the repository. */
-const recentBackupsMax = 10;
 
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
@@ -71,9 +74,9 @@ async function forgetSpent(order: JobOrder, restic: Restic, all: readonly Stored
  * and a backup after a release would remove the one from before it. Unless the policy has its own `keep_last`, recent backups stay.
  */
 function recentBackupsRule({ policy, at }: JobOrder, stored: readonly Stored[]): readonly string[] {
-  const recent = stored.filter((backup) => backup.at > at - recentMs && backup.at <= at);
+  const recent = stored.filter((backup) => backup.at > at - recentBackups.withinMs && backup.at <= at);
   if (policy.keep.last !== undefined || recent.length === 0) return [];
-  return ["--keep-last", String(Math.min(recent.length, recentBackupsMax))];
+  return ["--keep-last", String(Math.min(recent.length, recentBackups.countMax))];
 }
 
 /**
