@@ -67,7 +67,7 @@ export function planService(world: World, service: Service, now: number): Servic
       : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
   // An order takes its next step only when the routing and the workloads have followed its last one.
   const isQuiet = routed.length + takeDowns.length + next.length === 0;
-  const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running)];
+  const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running, isDue)];
   // A rollback in place starts the earlier release in this entry, which must find its own secrets again.
   const settled = settleSecrets(world, service.id, now);
   const stops = isQuiet && sized.length === 0 ? planStops(world, service, sides, isDue) : [];

@@ -5,7 +5,7 @@ import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import type { Content } from "../release/release.ts";
 import { filterDrained } from "../routing/confirmation.ts";
-import { isStateful } from "../../scheduling/plan/careful-update.ts";
+import { isStateful, restartProvenAt } from "../../scheduling/plan/careful-update.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -18,12 +18,19 @@ import { newestReady, type Side } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { isWithinSlots } from "./per-node.ts";
 
+type IsDue = (at: number) => boolean;
+
 /** How many removed workloads of each service are kept, for their logs. */
 const removedKept = 5;
 
 export const specFor = (service: string, { spec }: Content, replicas: number): WorkloadSpec => ({ ...spec, replicas, service });
 
-export function planWorkloadEvents(world: World, service: Service, running: readonly Side[]): readonly DomainEvent[] {
+export function planWorkloadEvents(
+  world: World,
+  service: Service,
+  running: readonly Side[],
+  isDue: IsDue,
+): readonly DomainEvent[] {
   const retired = retiredOf(world, service.id, running);
   const removals = retired.flatMap(({ id, row }) =>
     isRemoved(row.wanted) || undrained(world, service.id, activeOf(world, id)).length > 0 ? [] : [WorkloadRemoved.of(id, {})],
@@ -33,7 +40,7 @@ export function planWorkloadEvents(world: World, service: Service, running: read
     .toSorted((a, b) => b.row.created - a.row.created)
     .slice(removedKept)
     .map(({ id }) => WorkloadPurgeOrdered.of(id, {}));
-  return [...running.flatMap((side) => sized(world, service, side)), ...removals, ...purges];
+  return [...running.flatMap((side) => sized(world, service, side, isDue)), ...removals, ...purges];
 }
 
 /** Whether nothing runs any more but these sides. A lost node is not waited for. */
@@ -49,7 +56,12 @@ export const hasOnly = (world: World, service: string, running: readonly Side[])
 const retiredOf = (world: World, service: string, running: readonly Side[]): readonly Workload[] =>
   world.by(workloads, "service", service).filter(({ id }) => running.every(({ workload }) => workload !== id));
 
-function sized(world: World, { id: service, row }: Service, { workload, release, slots: size }: Side): readonly DomainEvent[] {
+function sized(
+  world: World,
+  { id: service, row }: Service,
+  { workload, release, slots: size }: Side,
+  isDue: IsDue,
+): readonly DomainEvent[] {
   const now = world.get(workloads, workload)?.row;
   if (now !== undefined && (now.spec.service !== service || obstacle(now, release.spec) !== undefined)) return [];
   const active = activeOf(world, workload);
@@ -67,8 +79,7 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
     ...(setsBudget && { maxUnavailable: Math.max(1, size - minAvailable) }),
   };
 
-  const serials = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each.row.serial]));
-  const replaced = active.filter((each) => each.row.serial < (serials.get(each.row.slot) ?? 0));
+  const replaced = listReplaced(world, active, size, (next) => isDue(restartProvenAt(next, row.settings.rollout.healthyMs)));
   const stops = filterDrained(
     world,
     service,
@@ -79,6 +90,15 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
   const state = row.isStopped === true && (inUse.size === 0 || now?.wanted === "stopped") ? "stopped" : "running";
   const stoppedSlots = (row.stoppedSlots ?? []).filter((slot) => !inUse.has(slot) || now?.stoppedSlots?.includes(slot) === true);
   return [...eventsTo(workload, now, { spec, state }), ...setStoppedSlots(workload, now, stoppedSlots), ...stops];
+}
+
+/** A placement from before a restart runs on until the next one has proven itself, and takes the traffic back if that one fails. */
+function listReplaced(world: World, active: readonly Placement[], size: number, isProven: (next: Placement) => boolean) {
+  const newest = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each]));
+  return active.filter(({ row }) => {
+    const next = newest.get(row.slot);
+    return next !== undefined && row.serial < next.row.serial && (row.run === next.row.run || isProven(next));
+  });
 }
 
 const activeOf = (world: World, workload: string): readonly Placement[] =>

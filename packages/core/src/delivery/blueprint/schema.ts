@@ -299,7 +299,7 @@ export const deploymentKeys = {
     time(0),
     '"30s"',
     '`"10s"`',
-    "A new instance must be ready for so long before it gets a new share. With volumes: before the next instance stops. " +
+    "A new instance must be ready for so long before it gets a new share. With volumes, and in a restart: before the next instance stops. " +
       "A first release and a rollback serve meanwhile.",
   ),
   healthy_within: key(time(1_000), '"15m"', '`"5m"`', "An instance that is not ready by then fails the release."),

@@ -11,7 +11,8 @@ import { fullNameOf } from "../../workloads/names/names.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
 import { hasCheck } from "../../workloads/spec/checks.ts";
-import { findCarefulUpdate, type CarefulUpdate } from "./careful-update.ts";
+import { findOwningService } from "../../workloads/workload/owned.ts";
+import { findCarefulUpdate, restartProvenAt, type CarefulUpdate } from "./careful-update.ts";
 import { findCandidate, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { isBudgetHeldByDrain, isOnDrainingNode } from "./leaving-node.ts";
@@ -215,8 +216,8 @@ function isDown(world: World, workload: Workload, { slot, inSpec, placements, ac
 }
 
 /**
- * For each new instance that is ready, when it is proven. Instances need a proof only during an update: that of a service with volumes,
- * or of a workload without a check.
+ * For each new instance that is ready, when it is proven. Instances need a proof only during a restart, and during
+ * the update of a service with volumes or of a workload without a check.
  */
 function listProvenTimes(
   world: World,
@@ -224,12 +225,16 @@ function listProvenTimes(
   instances: readonly Instance[],
   careful: CarefulUpdate | undefined,
 ): readonly number[] {
-  const { revision, spec } = workload.row;
+  const { revision, run, spec } = workload.row;
   const uncheckedMs = hasCheck(spec.template) ? 0 : provenAfterMs;
-  if (uncheckedMs === 0 && careful === undefined) return [];
-  const isUpdating = instances.some(({ active }) => active[0] !== undefined && active[0].row.revision !== revision);
-  if (!isUpdating) return [];
   const current = instances.flatMap(({ active }) => active.slice(0, 1));
+  if (current.every(({ row }) => row.revision === revision)) {
+    if (current.every(({ row }) => row.run === run)) return [];
+    const healthyMs = findOwningService(world, workload)?.row.settings.rollout.healthyMs ?? 0;
+    const restarted = current.filter((placement) => placement.row.run === run && isReady(world, placement));
+    return restarted.map((placement) => Math.max(placement.row.since + uncheckedMs, restartProvenAt(placement, healthyMs)));
+  }
+  if (uncheckedMs === 0 && careful === undefined) return [];
   const updated = current.filter((placement) => placement.row.revision === revision && isReady(world, placement));
   return updated.map(({ row, at }) => {
     // The row's last change stands for the time at which it became ready, so an instance that was unready meanwhile begins anew.

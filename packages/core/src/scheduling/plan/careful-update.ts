@@ -53,6 +53,19 @@ export const isGateClosed = (row: DeploymentRow): boolean => stepOf(row).gate &&
 /** It fails its readiness check now, or has crashed. */
 export const hasFailedOnce = (row: PlacementRow): boolean => isUnready(row) || (row.report?.state.restarts ?? 0) > 0;
 
+/** A crash outweighs `healthy_for`, because a program may fail only some time after each start. */
+const provenAfterCrashMs = 60_000;
+
+/**
+ * When a ready instance has proven its restart, which may have brought a secret with which it cannot run. The row's last change stands for
+ * the time at which it became ready.
+ */
+export function restartProvenAt({ row, at }: Placement, healthyMs: number): number {
+  // A placement that was carried over has not restarted.
+  if (healthyMs === 0 || row.runOnNode !== undefined) return 0;
+  return at + (hasFailedOnce(row) ? Math.max(healthyMs, provenAfterCrashMs) : healthyMs);
+}
+
 function countReplacementsLeft(world: World, workload: Workload, wanted: readonly Instance[], deployment: DeploymentRow): number {
   if (deployment.state === "waiting") return 0;
   const current = wanted.flatMap(({ active }) => active.slice(0, 1));
@@ -70,7 +83,7 @@ function countReplacementsLeft(world: World, workload: Workload, wanted: readonl
 }
 
 /**
- * The order in which instances get the budget. A primary is last, so that it hands over once. An instance with data that has crashed is
+ * The order in which instances get the budget. A primary is last, so that it hands over once. An instance that has crashed is
  * first: it may be ready only until its next crash, and a rollback that began with another would then have two instances down.
  */
 export function inTakeDownOrder(instances: readonly Instance[]): readonly Instance[] {
@@ -81,5 +94,5 @@ function rankOf(placement: Placement | undefined): number {
   if (placement === undefined) return 0;
   const { row } = placement;
   if (holdsPrimaryRole(row)) return 1;
-  return row.exclusive === true && (row.report?.state.restarts ?? 0) > 0 ? -1 : 0;
+  return (row.report?.state.restarts ?? 0) > 0 ? -1 : 0;
 }

@@ -239,6 +239,7 @@ describe("min_available", () => {
   it("does not widen a restart", async () => {
     const site = await Database.serving("min_available = 2", 4);
     await site.order("RestartService", "db");
+    await site.pass(200_000);
     expect([site.events("PlacementRestartOrdered").length, site.fewestReady]).toEqual([4, 3]);
   });
 

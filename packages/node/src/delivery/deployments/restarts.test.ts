@@ -4,6 +4,9 @@ import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { settleMs } from "@aether/core/internal/workloads/secret/state";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const listed = (site: Site) => site.routing()?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
@@ -31,7 +34,7 @@ describe("an instance is drained first, one at a time", () => {
     await site.pass(5_000);
     expect([down, site.split()]).toEqual([[], "web-r1 100% ×3"]);
     site.busy.clear();
-    await site.pass(5_000);
+    await site.pass(40_000);
     expect([new Set(down).size, site.split()]).toEqual([4, "web-r1 100% ×4"]);
   });
 
@@ -76,6 +79,67 @@ describe("a release in place that cannot start", () => {
       for (const { id, row } of site.world.all(successors))
         site.receipt(row.node, "ReportSuccessor", id, { index: row.chosen.index, fault: "Vault is sealed" });
     });
+  });
+});
+
+describe("a changed secret", () => {
+  async function setKey(site: Site, letter: string): Promise<void> {
+    site.must("SetSecret", "key", { sealed: sealedSample(letter) });
+    await site.pass(settleMs);
+    site.must("ReconcileSecret", "key", {}, memberOf("n1"));
+  }
+
+  async function changeSecret(instances: number): Promise<Site> {
+    const text = serviceText(1).replace("instances = 4", `instances = ${instances}`);
+    const site = await servingSite(text.replace("environment = {", 'environment = { KEY = "${secrets:key}",'));
+    await setKey(site, "A");
+    return site;
+  }
+
+  /** Each instance with the new value exits `afterS` seconds after each start. Resolves with the fewest instances that had traffic. */
+  async function crashWithIt(site: Site, afterS: number): Promise<number> {
+    const startedAt = new Map<string, number>();
+    site.reportOf = ({ id, row }) => {
+      if (row.run === 1) return {};
+      if (!startedAt.has(id)) startedAt.set(id, site.clock.now());
+      const cycles = (site.clock.now() - (startedAt.get(id) ?? 0)) / 1_000 / (afterS + 2);
+      return { restarts: Math.floor(cycles), ...(cycles % 1 > afterS / (afterS + 2) && { phase: "restarting" }) };
+    };
+    let fewest = Infinity;
+    for (let second = 0; second < 180; second++) {
+      await site.pass(1_000);
+      fewest = Math.min(fewest, listed(site).length);
+    }
+    return fewest;
+  }
+
+  const countRestarted = (site: Site): number => site.events("PlacementRestartOrdered").length;
+
+  it("restarts the next instance when the one before has been ready for healthy_for", async () => {
+    const site = await changeSecret(3);
+    const counts = [];
+    for (const waitMs of [9_000, 10_000, 10_000]) {
+      await site.pass(waitMs);
+      counts.push(countRestarted(site));
+    }
+    expect(counts).toEqual([1, 2, 3]);
+  });
+
+  it.for([
+    { afterS: 6, restarted: 1 },
+    { afterS: 15, restarted: 2 },
+  ])("restarts no further instance once one has failed after $afterS s, until it is set right", async ({ afterS, restarted }) => {
+    const site = await changeSecret(4);
+    expect(await crashWithIt(site, afterS)).toBeGreaterThanOrEqual(4 - restarted);
+    expect(countRestarted(site)).toBe(restarted);
+    site.reportOf = () => ({});
+    await setKey(site, "B");
+    await site.pass(60_000);
+    expect([countRestarted(site), site.show("web-r1").state]).toEqual([restarted + 4, "running"]);
+  });
+
+  it("leaves an only instance running for as long as its successor fails", async () => {
+    expect(await crashWithIt(await changeSecret(1), 6)).toBe(1);
   });
 });
 

@@ -146,7 +146,7 @@ describe("an application", () => {
   it("restarts what is used before its users", async () => {
     const site = await servingSite(shop());
     await site.order("RestartApplication", "shop");
-    await site.pass(5_000);
+    await site.pass(40_000);
     const restarted = site.events("PlacementRestartOrdered").map(({ id }) => id.split(".")[0]);
     expect([restarted, shown(site).order]).toEqual([["db", "web-r1", "web-r1", "web-r1", "web-r1"], undefined]);
   });
@@ -288,6 +288,6 @@ it("a restart keeps min_available, also where that is all instances", async () =
   const counts = new Set<number>();
   site.onEntry = () => void counts.add(listed(site).length);
   await site.order("RestartService", "web");
-  await site.pass(10_000);
+  await site.pass(60_000);
   expect([[...counts], site.show("web-r1").instances.map(({ run }) => run)]).toEqual([[4], [2, 2, 2, 2]]);
 });
